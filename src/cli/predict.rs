@@ -61,6 +61,10 @@ struct SwitchoverArguments {
     #[arg(long, value_name = "NODE", help_heading = "Request")]
     candidate: Option<String>,
 
+    /// Promote a member of this site (since Patroni 5.0)
+    #[arg(long, value_name = "SITE", conflicts_with = "candidate", help_heading = "Request")]
+    site: Option<String>,
+
     /// Schedule it, such as 2026-02-28T17:00:00Z
     #[arg(long = "at", alias = "scheduled", value_name = "TIME", help_heading = "Request")]
     scheduled_at: Option<String>,
@@ -318,7 +322,7 @@ impl Arguments {
                 let request = Request {
                     leader: switchover.leader.clone(),
                     candidate: candidate(&switchover.candidate),
-                    site: None,
+                    site: switchover.site.clone(),
                     scheduled_at: switchover.scheduled_at.clone(),
                 };
                 change(Kind::Switchover, request, switchover.via.via)

@@ -81,6 +81,12 @@ impl Request {
         }
     }
 
+    /// The request as a REST API with `behaviours` reads it.
+    pub fn read_by(mut self, behaviours: Behaviours) -> Self {
+        self.site.take_if(|_| !behaviours.has(Behaviour::Sites));
+        self
+    }
+
     /// Whether the JSON object has no key at all.
     pub fn is_empty(&self) -> bool {
         self.leader.is_none() && self.candidate.is_none() && self.site.is_none() && self.scheduled_at.is_none()
@@ -136,7 +142,7 @@ pub(crate) const UNREADABLE_SCHEDULE: &str =
 
 /// Decides about a request.
 ///
-/// Source: patroni/api.py, `RestApiHandler.do_POST_failover`, 2.0.0 to 4.1.5.
+/// Source: patroni/api.py, `RestApiHandler.do_POST_failover`, 2.0.0 to 5.0.0.
 pub fn do_post_failover<'a>(view: &View<'a>, kind: Kind, request: &Request) -> ApiDecision<'a> {
     let mut asked = Vec::new();
     let mut became_switchover = false;
@@ -157,9 +163,13 @@ pub fn log_lines(behaviours: Behaviours, kind: Kind, request: &Request, outcome:
     let candidate = request.candidate().unwrap_or(none);
     let scheduled_at = request.scheduled_at.as_deref().unwrap_or(none);
     let action = kind.name();
+    let site = match behaviours.has(Behaviour::Sites) {
+        true => format!(" site={}", request.site.as_deref().filter(|_| request.candidate().is_none()).unwrap_or(none)),
+        false => String::new(),
+    };
     let mut lines = vec![(
         Level::Info,
-        format!("received {action} request with leader={leader} candidate={candidate} scheduled_at={scheduled_at}"),
+        format!("received {action} request with leader={leader} candidate={candidate}{site} scheduled_at={scheduled_at}"),
     )];
     if matches!(outcome, ApiOutcome::Refuses { body, .. } if body == UNREADABLE_SCHEDULE) {
         let raised = match parse_time(scheduled_at) {
@@ -222,7 +232,7 @@ fn decide<'a>(
         if request.scheduled_at().is_some() {
             return Ok(ApiOutcome::Schedules);
         }
-        return Ok(match is_failover_possible(view, kind, leader, candidate, asked)? {
+        return Ok(match is_failover_possible(view, kind, request, asked)? {
             Some(body) => ApiOutcome::Refuses { status: 412, body },
             None => ApiOutcome::Accepts,
         });
@@ -241,7 +251,7 @@ fn decide<'a>(
     if request.scheduled_at().is_some() {
         return Ok(ApiOutcome::Schedules);
     }
-    match is_failover_possible(view, kind, leader, candidate, asked)? {
+    match is_failover_possible(view, kind, request, asked)? {
         Some(body) => Ok(ApiOutcome::Refuses { status: 412, body }),
         None => Ok(ApiOutcome::Accepts),
     }
@@ -249,18 +259,22 @@ fn decide<'a>(
 
 /// Why nobody could take over; `None`: somebody could.
 ///
-/// Source: patroni/api.py, `RestApiHandler.is_failover_possible`, 2.0.0 to 4.1.5.
+/// Source: patroni/api.py, `RestApiHandler.is_failover_possible`, 2.0.0 to 5.0.0.
 fn is_failover_possible<'a>(
     view: &View<'a>,
     kind: Kind,
-    leader: Option<&str>,
-    candidate: Option<&str>,
+    request: &Request,
     asked: &mut Vec<(&'a str, Option<Limitation>)>,
 ) -> Result<Option<String>, Raised> {
-    let cluster = view.cluster;
+    let (cluster, leader, candidate) = (view.cluster, request.leader(), request.candidate());
     let action = kind.name();
     if leader.is_some() && cluster.leader.as_deref() != leader {
         return Ok(Some("leader name does not match".to_owned()));
+    }
+    let site = request.site().filter(|_| view.has(Behaviour::Sites));
+    let in_site = || cluster.members.iter().filter(|member| site.is_none() || member.site.as_deref() == site);
+    if let Some(site) = site.filter(|_| in_site().next().is_none()) {
+        return Ok(Some(format!("{action} is not possible: can not find members in site {site}")));
     }
     let by_priority = view.config.synchronous_mode && !view.config.quorum_commit_mode;
     let members: Vec<&Member> = if let Some(candidate) = candidate {
@@ -274,7 +288,7 @@ fn is_failover_possible<'a>(
         members
     } else if by_priority {
         let mut members = Vec::new();
-        for member in cluster.members.iter() {
+        for member in in_site() {
             if cluster.sync.try_is_standby(&member.name)? {
                 members.push(member);
             }
@@ -296,7 +310,7 @@ fn is_failover_possible<'a>(
             None => true,
             Some(leader) => member.name != *leader && member.api_url.is_some(),
         };
-        let members: Vec<_> = cluster.members.iter().filter(is_other).collect();
+        let members: Vec<_> = in_site().filter(is_other).collect();
         if members.is_empty() {
             return Ok(Some(format!("{action} is not possible: cluster does not have members except leader")));
         }
@@ -330,11 +344,13 @@ pub enum Polled<'a> {
     Fails,
     /// Neither in time.
     Nothing,
+    /// The same in a release that says for how many seconds it has waited.
+    NothingWithin(i128),
 }
 
 /// Status and body of the answer after the wait; no body when it depends on who wins.
 ///
-/// Source: patroni/api.py, `RestApiHandler.poll_failover_result`, 4.1.5.
+/// Source: patroni/api.py, `RestApiHandler.poll_failover_result`, 4.1.5 and 5.0.0.
 pub fn poll_failover_result(kind: Kind, candidate: Option<&str>, polled: Polled<'_>) -> (u16, Option<String>) {
     let title = kind.title();
     let (name, stem) = (kind.name().trim_end_matches("over"), title.trim_end_matches("over"));
@@ -346,6 +362,9 @@ pub fn poll_failover_result(kind: Kind, candidate: Option<&str>, polled: Polled<
         Polled::Succeeds(_) => (200, None),
         Polled::Fails => (503, Some(format!("{title} failed"))),
         Polled::Nothing => (503, Some(format!("{title} status unknown"))),
+        Polled::NothingWithin(seconds) => {
+            (503, Some(format!("{title} status unknown after {seconds} seconds; operation may still be in progress")))
+        }
     }
 }
 

@@ -24,7 +24,7 @@ pub enum Occasion {
 
 /// Checks whether any other member is allowed to promote and healthy enough.
 ///
-/// Source: patroni/ha.py, `Ha.is_failover_possible`, 2.0.0 to 4.1.5.
+/// Source: patroni/ha.py, `Ha.is_failover_possible`, 2.0.0 to 5.0.0.
 pub fn is_failover_possible<'a>(
     view: &View<'a>,
     occasion: Occasion,
@@ -33,7 +33,7 @@ pub fn is_failover_possible<'a>(
     let exclude_failover_candidate = occasion == Occasion::Return { excludes_candidate: true };
     let tells_apart = view.has(Behaviour::SwitchoversAreNamed);
     let candidates = if tells_apart {
-        failover_candidates(view, exclude_failover_candidate)?
+        failover_candidates(view, occasion)?
     } else {
         let members = earlier_members(view, occasion, steps)?;
         steps.extend(history_unreadable(view));
@@ -90,9 +90,12 @@ pub fn history_unreadable<'a>(view: &View<'a>) -> Option<Step<'a>> {
 
 /// The members to query.
 ///
-/// Source: patroni/ha.py, `Ha.get_failover_candidates`, 3.2.0 to 4.1.5.
-fn failover_candidates<'a>(view: &View<'a>, exclude_failover_candidate: bool) -> Result<Vec<&'a Member>, Raised> {
+/// Source: patroni/ha.py, `Ha.get_failover_candidates`, 3.2.0 to 5.0.0.
+fn failover_candidates<'a>(view: &View<'a>, occasion: Occasion) -> Result<Vec<&'a Member>, Raised> {
+    let exclude_failover_candidate = occasion == Occasion::Return { excludes_candidate: true };
     let failover = view.failover();
+    // Once the leader has agreed, a member of any site will do.
+    let site = failover.and_then(|failover| failover.site.as_ref()).filter(|_| occasion == Occasion::Request);
     let named = failover.and_then(|failover| failover.candidate());
     let only_named = !(exclude_failover_candidate && view.has(Behaviour::ExcludedCandidateLeavesOthers));
     let is_manual_failover = failover.is_some_and(|failover| failover.leader().is_none());
@@ -104,7 +107,7 @@ fn failover_candidates<'a>(view: &View<'a>, exclude_failover_candidate: bool) ->
         if sync_restricts && !view.cluster.sync.try_matches(&member.name)? && !is_manual_failover || excluded {
             continue;
         }
-        if nofailover(member)? || member.api_url.is_none() {
+        if nofailover(member)? || member.api_url.is_none() || site.is_some_and(|it| member.site.as_ref() != Some(it)) {
             continue;
         }
         if !only_named || named.is_none_or(|named| named == member.name) {

@@ -33,11 +33,11 @@ pub enum CtlOutcome {
     Raises(Raised),
 }
 
-/// Decides about `patronictl switchover|failover SCOPE --force [--leader L] [--candidate C] [--scheduled T]`.
+/// Decides about `patronictl switchover|failover SCOPE --force [--leader L] [--candidate C] [--site S] [--scheduled T]`.
 ///
 /// `now`: the time, in seconds since 1970.
 ///
-/// Source: patroni/ctl.py, `_do_failover_or_switchover`, 2.0.0 to 4.1.5.
+/// Source: patroni/ctl.py, `_do_failover_or_switchover`, 2.0.0 to 5.0.0.
 pub fn do_failover_or_switchover(
     behaviours: Behaviours,
     cluster: &Cluster,
@@ -60,6 +60,9 @@ fn decide(
     now: f64,
 ) -> Result<CtlOutcome, Raised> {
     let refuses = |message: String| Ok(CtlOutcome::Refuses { message });
+    if request.site.is_some() && !behaviours.has(Behaviour::Sites) {
+        return Ok(CtlOutcome::NoSuchOption { option: "--site" });
+    }
     if kind == Kind::Failover {
         if request.scheduled_at.is_some() {
             return Ok(CtlOutcome::NoSuchOption { option: "--scheduled" });
@@ -70,6 +73,9 @@ fn decide(
         if request.leader().is_some() {
             kind = Kind::Switchover;
         }
+    }
+    if request.site.is_some() && request.candidate.is_some() {
+        return refuses("--candidate and --site are mutually exclusive options".to_owned());
     }
     let cluster_leader = cluster.leader_name();
     let mut leader = request.leader.as_deref();
@@ -94,8 +100,13 @@ fn decide(
         leader = Some(named);
     }
     let excluded = if behaviours.has(Behaviour::CtlExcludesClusterLeader) { cluster_leader } else { leader };
+    let site = request.site();
+    let in_site = || cluster.members.iter().filter(|member| site.is_none() || member.site.as_deref() == site);
+    if let Some(site) = site.filter(|_| in_site().next().is_none()) {
+        return refuses(format!("Site {site} does not exist in cluster {scope}"));
+    }
     let mut names = Vec::new();
-    for member in cluster.members.iter() {
+    for member in in_site() {
         if Some(member.name.as_str()) != excluded && !nofailover(member)? {
             names.push(member.name.as_str());
         }
@@ -151,7 +162,7 @@ fn decide(
         request: Request {
             leader: leader.filter(|_| kind == Kind::Switchover || !tells_apart).map(str::to_owned),
             candidate: request.candidate.clone(),
-            site: request.site().filter(|_| kind == Kind::Switchover).map(str::to_owned),
+            site: site.map(str::to_owned),
             scheduled_at: at,
         },
         to,

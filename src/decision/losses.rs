@@ -117,6 +117,8 @@ pub enum Gap {
         leader: String,
         /// `loop_wait`
         loop_wait_seconds: i128,
+        /// For how long `primary_race_backoff` puts off the race at most, seconds.
+        backoff_seconds: i128,
     },
     /// There is no leader now; until one is promoted, which looks at the leader key every `loop_wait_seconds` at least.
     Promotion {
@@ -191,9 +193,8 @@ impl Gap {
     pub fn seconds(&self) -> Option<i128> {
         match self {
             Self::None | Self::Elsewhere | Self::Stop | Self::Vacant | Self::Restart { .. } => None,
-            Self::Shutdown { loop_wait_seconds, .. } | Self::Promotion { loop_wait_seconds } => {
-                Some(*loop_wait_seconds)
-            }
+            Self::Shutdown { loop_wait_seconds, backoff_seconds, .. } => Some(loop_wait_seconds + backoff_seconds),
+            Self::Promotion { loop_wait_seconds } => Some(*loop_wait_seconds),
             Self::Standby { seconds } | Self::Failover { seconds, .. } => Some(*seconds),
             Self::Unrouted { seconds, .. } => seconds.map(|(_, most)| most),
             Self::Outage { seconds, .. } => *seconds,
@@ -202,7 +203,7 @@ impl Gap {
 }
 
 /// What a switchover or failover costs after which one of `winners` leads; `None`: Patroni cannot load the keys.
-pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
+pub fn of_change(world: &World, candidate: Option<&str>, winners: &[String]) -> Option<Losses> {
     let situation = Situation::of(world).ok()?;
     let loop_wait_seconds = situation.config.loop_wait_seconds;
     let is_dead = world.dead_leader().is_some();
@@ -236,15 +237,31 @@ pub fn of_change(world: &World, winners: &[String]) -> Option<Losses> {
         None => Commits::AtRisk { members: lacking, limit: None },
     };
     let is_strict = situation.config.synchronous_mode && situation.config.synchronous_mode_strict;
+    let backoff_seconds = if candidate.is_some() { 0 } else { situation.config.race_delay_seconds().1 };
     let writes = match leader {
-        Some(leader) => Gap::Shutdown { leader, loop_wait_seconds },
+        _ if winners.iter().any(|winner| lacks_standby_by_site(&situation, winner)) => Gap::Stop,
+        Some(leader) => Gap::Shutdown { leader, loop_wait_seconds, backoff_seconds },
         None if is_strict && world.nodes.values().filter(|node| node.local.running).count() == 1 => Gap::Stop,
         None if is_dead => {
-            Gap::Failover { least_seconds: 0, seconds: situation.config.ttl_seconds + loop_wait_seconds }
+            Gap::Failover { least_seconds: 0, seconds: situation.config.ttl_seconds + loop_wait_seconds + backoff_seconds }
         }
         None => Gap::Promotion { loop_wait_seconds },
     };
     Some(Losses { commits, writes })
+}
+
+/// Whether commits hang after a switchover to `winner`, because `synchronous_cross_site` admits none of the other members.
+fn lacks_standby_by_site(situation: &Situation<'_>, winner: &str) -> bool {
+    if !situation.is_strict() || situation.site_policy(winner).mode().with_fallback().is_none() {
+        return false;
+    }
+    let world = situation.world;
+    let returns_as_standby = |leader: &&str| {
+        world.dead_leader().is_none()
+            && world.nodes.get(*leader).is_some_and(|node| !node.local.tags.nosync(situation.behaviours))
+    };
+    let mut standbys = situation.standbys_in_any_site().into_iter().chain(situation.leader.filter(returns_as_standby));
+    !standbys.any(|name| name != winner && situation.admits(winner, name))
 }
 
 /// What the loss of these nodes costs; `None`: Patroni cannot load the keys, or there are too many members to judge.
@@ -267,7 +284,7 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
             limit: (situation.mode == Mode::Asynchronous).then(|| Limit::of(config)),
         },
     };
-    let writes = match (outcome.writes, outcome.writes.seconds(config.ttl_seconds, config.loop_wait_seconds)) {
+    let writes = match (outcome.writes, outcome.writes.seconds(config)) {
         (Writes::Elsewhere, _) => Gap::Elsewhere,
         (Writes::AfterLoops(_), Some(seconds)) => Gap::Standby { seconds },
         (Writes::AfterFailover(_), Some(_)) if situation.leader.is_none() => {
@@ -278,7 +295,8 @@ pub fn of_crash<'n>(world: &World, lost: impl Iterator<Item = &'n str>) -> Optio
         }
         (Writes::AfterFailover(_), Some(seconds)) => {
             // The leader has renewed its key in its last loop.
-            Gap::Failover { least_seconds: (config.ttl_seconds - config.loop_wait_seconds).max(0), seconds }
+            let expiry_seconds = (config.ttl_seconds - config.loop_wait_seconds).max(0);
+            Gap::Failover { least_seconds: expiry_seconds + config.race_delay_seconds().0, seconds }
         }
         (Writes::Stop, _) if is_vacant => Gap::Vacant,
         (Writes::Stop, _) => Gap::Stop,

@@ -6,6 +6,7 @@ use std::collections::{HashMap, HashSet};
 
 use crate::decision::candidates::{Occasion, history_unreadable, is_failover_possible};
 use crate::decision::divergence::Divergence;
+use crate::decision::site_preference::{SitePreference, SiteRank};
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
 use crate::model::behaviour::Behaviour;
@@ -59,7 +60,7 @@ impl Requirement {
 pub enum Meaning {
     /// Nothing: no answer, a limitation, or simply no vote.
     Nothing,
-    /// The node gives up: the other one is ahead, runs as a primary, or is as good and has a higher priority.
+    /// The node gives up: the other one is ahead, runs as a primary, or is as good and has precedence by its site or priority.
     Blocks,
     /// It is the former leader and ahead, which synchronous mode ignores.
     AheadIgnored,
@@ -156,6 +157,7 @@ struct Kind<'a> {
     /// Whether it is in recovery, has a position, and has tags that can be read.
     answer: Option<[bool; 3]>,
     divergence: Option<Divergence>,
+    site_rank: SiteRank,
 }
 
 impl<'a> Kind<'a> {
@@ -168,6 +170,7 @@ impl<'a> Kind<'a> {
         Self {
             name: (has_led || view.answers.is_cut_off(name) || !is_ordered).then_some(name),
             divergence,
+            site_rank: SitePreference::of(view).rank(status.site()),
             is_voter: rival.asked.is_voter,
             has_api_url: rival.has_api_url,
             nofailover: rival.nofailover.as_ref().ok().copied(),
@@ -198,6 +201,14 @@ impl<'a> Rival<'a> {
     }
 }
 
+/// A rival with the same WAL position as the racing node.
+struct Equal<'a> {
+    name: &'a str,
+    is_voter: bool,
+    priority: i128,
+    site_rank: SiteRank,
+}
+
 /// Somebody whom a racing node queries.
 #[derive(Clone, Copy, Debug)]
 pub struct Asked<'a> {
@@ -222,7 +233,7 @@ fn is_voter(view: &View<'_>, name: &str) -> bool {
 
 /// Decides whether this node is healthy enough to take the lock.
 ///
-/// Source: patroni/ha.py, `Ha.is_healthiest_node`, 2.0.0 to 4.1.6.
+/// Source: patroni/ha.py, `Ha.is_healthiest_node`, 2.0.0 to 5.0.0.
 pub fn is_healthiest_node<'a>(view: &View<'a>, field: &Field<'a>) -> RaceDecision<'a> {
     let mut steps = Vec::new();
     let takes_lock = decide(view, field, &mut steps);
@@ -262,8 +273,9 @@ pub fn enter<'a>(view: &View<'a>, field: &Field<'a>, steps: &mut Vec<Step<'a>>) 
         return primary_may_keep_leading(view, steps).map(Entry::Decided);
     }
     if view.config.paused {
-        steps.push(Step::Paused);
-        return Ok(Entry::Decided(false));
+        let returns = was_standby_leader(view);
+        steps.push(if returns { Step::IsStandbyLeader } else { Step::Paused });
+        return Ok(Entry::Decided(returns));
     }
     if view.local.tags.nofailover() {
         steps.push(Step::NoFailover);
@@ -304,13 +316,25 @@ fn synchronous_mode_restricts(view: &View<'_>) -> bool {
     }
 }
 
+/// Whether this node may take the lock of a paused standby cluster, because that changes nothing in its PostgreSQL.
+fn was_standby_leader(view: &View<'_>) -> bool {
+    view.has(Behaviour::PausedStandbyLeaderReturns)
+        && view.config.standby_cluster
+        && view.local.follows_source
+        && !view.local.tags.nostream
+        && has_system_of_cluster(view)
+}
+
+/// Whether `/initialize` is empty, or has the system identifier of this node.
+fn has_system_of_cluster(view: &View<'_>) -> bool {
+    let initialize = view.cluster.initialize.as_deref().unwrap_or_default();
+    initialize.is_empty() || view.local.system_identifier == initialize
+}
+
 /// A node that runs as a primary without the lock.
 fn primary_may_keep_leading<'a>(view: &View<'a>, steps: &mut Vec<Step<'a>>) -> Result<bool, Raised> {
     if view.config.paused {
-        let initialize = view.cluster.initialize.as_deref().unwrap_or_default();
-        let is_ours = initialize.is_empty()
-            || view.local.system_identifier == initialize
-            || !view.has(Behaviour::PausedPrimaryChecksSystem);
+        let is_ours = has_system_of_cluster(view) || !view.has(Behaviour::PausedPrimaryChecksSystem);
         steps.push(if is_ours { Step::IsPrimary } else { Step::PausedForeignSystem });
         return Ok(is_ours);
     }
@@ -379,7 +403,7 @@ fn automatic_rivals<'a>(view: &View<'a>) -> Result<Vec<Rival<'a>>, Raised> {
 /// A requested switchover or failover whose leader has stepped down. `None`: the node removed a request that cannot
 /// be fulfilled and goes on as if there were none.
 ///
-/// Source: patroni/ha.py, `Ha.manual_failover_process_no_leader`, 2.0.0 to 4.1.6.
+/// Source: patroni/ha.py, `Ha.manual_failover_process_no_leader`, 2.0.0 to 5.0.0.
 fn manual_failover_process_no_leader<'a>(
     view: &View<'a>,
     field: &Field<'a>,
@@ -400,9 +424,7 @@ fn manual_failover_process_no_leader<'a>(
             steps.push(Step::Paused);
             return Ok(Some(Entry::Decided(false)));
         }
-        let sync_restricts =
-            view.config.synchronous_mode && !view.config.quorum_commit_mode && view.has(Behaviour::ManualRaceAmongSync);
-        if sync_restricts && !view.cluster.sync.try_matches_or_leads(view.name)? {
+        if is_no_substitute(view)? {
             steps.push(Step::NotSync);
             return Ok(Some(Entry::Decided(false)));
         }
@@ -426,6 +448,9 @@ fn manual_failover_process_no_leader<'a>(
     } else if view.config.paused {
         steps.push(Step::Paused);
         return Ok(Some(Entry::Decided(false)));
+    } else if failover.site.is_some() && is_no_substitute(view)? {
+        steps.push(Step::NotSync);
+        return Ok(Some(Entry::Decided(false)));
     }
     if failover.leader() == Some(view.name) {
         let occasion = Occasion::Return { excludes_candidate: failover.candidate().is_some() };
@@ -436,6 +461,15 @@ fn manual_failover_process_no_leader<'a>(
     let rivals = field.requested.get_or_init(|| Ok(field.rivals(view, requested_rivals(view, failover)?)));
     let rivals = rivals.as_ref().map_err(Clone::clone)?;
     compare_with_others(view, rivals, false, None, steps).map(Some)
+}
+
+/// Whether plain synchronous mode keeps this node out of the race for a request that names another member, or a site.
+fn is_no_substitute(view: &View<'_>) -> Result<bool, Raised> {
+    let is_synchronous = match view.has(Behaviour::EmptySyncRestrictsNoSubstitute) {
+        true => view.sync_mode_is_active(),
+        false => view.config.synchronous_mode && view.has(Behaviour::ManualRaceAmongSync),
+    };
+    Ok(is_synchronous && !view.config.quorum_commit_mode && !view.cluster.sync.try_matches_or_leads(view.name)?)
 }
 
 /// The members but for the leader that has stepped down.
@@ -453,7 +487,7 @@ fn requested_rivals<'a>(view: &View<'a>, failover: &FailoverKey) -> Result<Vec<R
 
 /// Whom this node has to compare itself with; decided already if it is too far behind.
 ///
-/// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.6, up to the answers of others.
+/// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 5.0.0, up to the answers of others.
 fn compare_with_others<'a>(
     view: &View<'a>,
     rivals: &Rivals<'a>,
@@ -503,8 +537,16 @@ impl<'a> Comparison<'a> {
         let start = self.start();
         let mut votes = start;
         let mut nodes_ahead = 0;
+        let mut equals = Vec::new();
         for asked in &self.asked {
-            match self.meaning(asked, steps)? {
+            let (meaning, equal) = self.by_position(asked, steps)?;
+            // Since Patroni has sites, it hears all answers before it looks at those who are as good.
+            if self.view.has(Behaviour::Sites) {
+                equals.extend(equal);
+            } else if equal.is_some_and(|equal| self.has_precedence(&equal, steps)) {
+                return Ok(false);
+            }
+            match meaning {
                 Meaning::Nothing => {}
                 Meaning::Blocks => return Ok(false),
                 Meaning::AheadIgnored => nodes_ahead += 1,
@@ -513,6 +555,9 @@ impl<'a> Comparison<'a> {
                     steps.push(Step::Vote { member: asked.name, votes });
                 }
             }
+        }
+        if self.gives_way(&equals, steps) {
+            return Ok(false);
         }
         let requirement = self.requirement();
         let is_met = requirement.is_met(votes, nodes_ahead);
@@ -575,9 +620,20 @@ impl<'a> Comparison<'a> {
     ///
     /// Its tags are malformed: the node's HA loop fails.
     ///
-    /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 4.1.6, the loop over answers.
-    // What else this comes to read of a rival belongs in `Kind`, too.
+    /// Source: patroni/ha.py, `Ha._is_healthiest_node`, 2.0.0 to 5.0.0, the loops over answers.
     pub fn meaning(&self, asked: &Asked<'a>, steps: &mut Vec<Step<'a>>) -> Result<Meaning, Raised> {
+        let (meaning, equal) = self.by_position(asked, steps)?;
+        let is_outranked = equal.is_some_and(|equal| self.has_precedence(&equal, steps));
+        Ok(if is_outranked { Meaning::Blocks } else { meaning })
+    }
+
+    /// What an answer means by its WAL position alone, and the rival if that is this node's.
+    // What else this comes to read of a rival belongs in `Kind`, too.
+    fn by_position(
+        &self,
+        asked: &Asked<'a>,
+        steps: &mut Vec<Step<'a>>,
+    ) -> Result<(Meaning, Option<Equal<'a>>), Raised> {
         let view = &self.view;
         let sync = &view.cluster.sync;
         let member = asked.name;
@@ -586,15 +642,15 @@ impl<'a> Comparison<'a> {
             if asked.is_voter {
                 steps.push(Step::NoVote { member, limitation });
             }
-            return Ok(Meaning::Nothing);
+            return Ok((Meaning::Nothing, None));
         }
         let MemberStatus::Reachable { in_recovery, wal_position, timeline, tags, .. } = status else {
-            return Ok(Meaning::Nothing);
+            return Ok((Meaning::Nothing, None));
         };
         if !in_recovery {
             let word = if view.has(Behaviour::SaysPrimary) { "Primary" } else { "Master" };
             steps.push(Step::PrimaryAlive { member, word });
-            return Ok(Meaning::Blocks);
+            return Ok((Meaning::Blocks, None));
         }
         let mine = view.local.lsn;
         let has_diverged = Divergence::of(view, status)?.holds_for(mine);
@@ -602,35 +658,66 @@ impl<'a> Comparison<'a> {
             steps.push(Step::DivergedAheadIgnored { member, timeline, cluster_timeline: view.cluster.timeline });
             // The member cannot have acknowledged a commit past the switchpoint, so its vote is valid.
             let has_switchpoint = timeline.as_key()?.is_some_and(|key| view.cluster.switchpoints.contains_key(&key));
-            return Ok(if has_switchpoint && asked.is_voter { Meaning::Vote } else { Meaning::Nothing });
+            return Ok((if has_switchpoint && asked.is_voter { Meaning::Vote } else { Meaning::Nothing }, None));
         }
         if mine < *wal_position {
             steps.push(Step::Ahead { member, bytes: wal_position.saturating_sub(mine) });
             if !view.config.synchronous_mode || !sync.try_leader_matches(member)? {
-                return Ok(Meaning::Blocks);
+                return Ok((Meaning::Blocks, None));
             }
             steps.push(Step::FormerLeaderAheadIgnored);
-            return Ok(Meaning::AheadIgnored);
+            return Ok((Meaning::AheadIgnored, None));
         }
         // From 4.0.0 on only nodes whose PostgreSQL is up count, as rivals by priority and as voters.
         if view.has(Behaviour::QuorumCommit) && *wal_position <= 0 {
-            return Ok(Meaning::Nothing);
+            return Ok((Meaning::Nothing, None));
         }
-        let my_priority = view.local.tags.failover_priority();
-        let theirs = tags.as_ref().map_err(Clone::clone)?.failover_priority();
-        if mine == *wal_position && !has_diverged && my_priority < theirs && view.has(Behaviour::FailoverPriority) {
-            let is_former = self.former_leader.is_some_and(|leader| !leader.is_empty() && leader == member);
-            let mode_counts_priority = match view.has(Behaviour::PriorityInSyncMode) {
-                true => !view.sync_quorum_is_active(),
-                false => !view.sync_mode_is_active(),
-            };
-            if is_former && view.has(Behaviour::FormerLeaderPriorityIgnored) {
-                steps.push(Step::FormerLeaderPriorityIgnored { member, theirs, mine: my_priority });
-            } else if mode_counts_priority || asked.is_voter {
-                steps.push(Step::HigherPriority { member, theirs, mine: my_priority });
-                return Ok(Meaning::Blocks);
-            }
+        let priority = tags.as_ref().map_err(Clone::clone)?.failover_priority();
+        let equal = (mine == *wal_position && !has_diverged).then(|| Equal {
+            name: member,
+            is_voter: asked.is_voter,
+            priority,
+            site_rank: SitePreference::of(view).rank(status.site()),
+        });
+        Ok((if asked.is_voter { Meaning::Vote } else { Meaning::Nothing }, equal))
+    }
+
+    /// Whether one of the rivals with this node's WAL position has precedence. Sites come first.
+    fn gives_way(&self, equals: &[Equal<'a>], steps: &mut Vec<Step<'a>>) -> bool {
+        let sites = SitePreference::of(&self.view);
+        let best = equals.iter().min_by_key(|equal| Reverse(equal.site_rank));
+        if let Some(step) = best.and_then(|best| sites.give_way(&self.view, best.name, best.site_rank)) {
+            steps.push(step);
+            return true;
         }
-        Ok(if asked.is_voter { Meaning::Vote } else { Meaning::Nothing })
+        steps.extend(sites.crossing(&self.view));
+        equals.iter().any(|equal| self.has_precedence(equal, steps))
+    }
+
+    /// Whether a rival with this node's WAL position is in a preferred site, or in an equal one with a higher priority.
+    fn has_precedence(&self, equal: &Equal<'a>, steps: &mut Vec<Step<'a>>) -> bool {
+        let (view, member) = (&self.view, equal.name);
+        let sites = SitePreference::of(view);
+        if let Some(step) = sites.give_way(view, member, equal.site_rank) {
+            steps.push(step);
+            return true;
+        }
+        let (mine, theirs) = (view.local.tags.failover_priority(), equal.priority);
+        let is_in_equal_site = equal.site_rank == sites.rank(view.local.site.as_deref());
+        if !is_in_equal_site || theirs <= mine || !view.has(Behaviour::FailoverPriority) {
+            return false;
+        }
+        let is_former = self.former_leader.is_some_and(|leader| !leader.is_empty() && leader == member);
+        if is_former && view.has(Behaviour::FormerLeaderPriorityIgnored) {
+            steps.push(Step::FormerLeaderPriorityIgnored { member, theirs, mine });
+            return false;
+        }
+        let mode_counts_priority = match view.has(Behaviour::PriorityInSyncMode) {
+            true => !view.sync_quorum_is_active(),
+            false => !view.sync_mode_is_active(),
+        };
+        let counts = mode_counts_priority || equal.is_voter;
+        steps.extend(counts.then_some(Step::HigherPriority { member, theirs, mine }));
+        counts
     }
 }

@@ -189,6 +189,46 @@ pub enum Step<'a> {
         /// This node's priority.
         mine: i128,
     },
+    /// An equally good member is in the requested site, and this node is not.
+    RequestedSiteFirst {
+        /// What is going on.
+        action: Action,
+        /// Name of the member.
+        member: &'a str,
+        /// The site of `/failover`.
+        requested: &'a str,
+        /// This node's site.
+        mine: Option<&'a str>,
+    },
+    /// No equally good member is in the requested site. One is at least outside the last leader's site, and this node is not.
+    RemoteSiteFirst {
+        /// What is going on.
+        action: Action,
+        /// Name of the member.
+        member: &'a str,
+        /// The site of `/failover`.
+        requested: &'a str,
+        /// The site of the last leader.
+        current: &'a str,
+    },
+    /// An equally good member is in the last leader's site, and this node is not.
+    CurrentSiteFirst {
+        /// What is going on.
+        action: Action,
+        /// Name of the member.
+        member: &'a str,
+        /// The site of the last leader.
+        current: &'a str,
+        /// This node's site.
+        mine: Option<&'a str>,
+    },
+    /// Neither this node nor an equally good member is in the last leader's site.
+    LeavesSite {
+        /// What is going on.
+        action: Action,
+        /// The site of the last leader.
+        current: &'a str,
+    },
     /// The former leader's higher `failover_priority` is ignored.
     FormerLeaderPriorityIgnored {
         /// Name of the member.
@@ -221,6 +261,8 @@ pub enum Step<'a> {
     FollowsInFailsafe,
     /// Paused, and PostgreSQL's system identifier is not that of the cluster.
     PausedForeignSystem,
+    /// Paused, and it replicates from the source of the standby cluster already.
+    IsStandbyLeader,
     /// It runs as a primary already.
     IsPrimary,
     /// Only sync standbys and the former leader may race.
@@ -360,6 +402,33 @@ impl Step<'_> {
                     "Ignoring former leader {member} having priority {theirs} higher than this nodes {mine} priority"
                 ),
             ),
+            Self::RequestedSiteFirst { action, requested, mine, .. } => (
+                Info,
+                format!(
+                    "{} to the requested site {requested} is possible, while my site is {}",
+                    action.capitalized(),
+                    mine.unwrap_or("None")
+                ),
+            ),
+            Self::RemoteSiteFirst { action, requested, current, .. } => (
+                Info,
+                format!(
+                    "{} to the requested site {requested} is not possible, I am in the last leader's site {current}, \
+                     prefer failover to a remote site",
+                    action.name()
+                ),
+            ),
+            Self::CurrentSiteFirst { action, current, mine, .. } => (
+                Info,
+                format!(
+                    "Local {} in the current site {current} is possible, while my site is {}",
+                    action.name(),
+                    mine.unwrap_or("None")
+                ),
+            ),
+            Self::LeavesSite { action, .. } => {
+                (Info, format!("No members in the current site. Performing cross-site {}", action.name()))
+            }
             Self::Vote { member, .. } => (Info, format!("Got quorum vote from {member}")),
             Self::WatchdogUnusable(true) => (Warning, "Watchdog device is not usable".to_owned()),
             Self::LeftToCandidate { action, candidate, me } => {
@@ -384,6 +453,7 @@ impl Step<'_> {
             | Self::Paused
             | Self::FollowsInFailsafe
             | Self::PausedForeignSystem
+            | Self::IsStandbyLeader
             | Self::IsPrimary
             | Self::NotSync
             | Self::NotInFailsafe

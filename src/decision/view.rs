@@ -125,6 +125,15 @@ impl Action {
         }
     }
 
+    /// As Python's `str.capitalize()` makes it.
+    pub fn capitalized(self) -> &'static str {
+        match self {
+            Self::Failover => "Failover",
+            Self::ManualFailover | Self::Unnamed => "Manual failover",
+            Self::Switchover => "Switchover",
+        }
+    }
+
     /// As Python's `str.title()` makes it.
     pub fn title(self) -> &'static str {
         match self {

@@ -809,7 +809,7 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
         }
     }
     if let Some(site) = &member.site {
-        put(&mut answer, "site", Value::String(site.into()));
+        put(&mut answer, "site", Value::String(site.as_str().into()));
     }
     if let Some(tags) = key.json.as_deref().and_then(|json| json.get("tags")) {
         put(&mut answer, "tags", tags.value.clone());

@@ -35,7 +35,7 @@ fn of_request(prediction: &Prediction, kind: Kind, request: &Request) -> String 
     let part = |word: &str, value: Option<&str>| value.map(|value| format!(" {word} {value}")).unwrap_or_default();
     let from = part("from", request.leader().or(prediction.leader.as_deref()));
     let (to, at) = (part("to", request.candidate()), part("at", request.scheduled_at().filter(|time| *time != "now")));
-    let change = format!("a {}{from}{to}{at}", kind.name());
+    let change = format!("a {}{from}{to}{}{at}", kind.name(), part("to the site", request.site()));
     match (prediction.verdict, prediction.evaluation.outcome()) {
         (Verdict::Depends, _) => format!("It is not certain whether Patroni would accept {change}"),
         (Verdict::Refused, Outcome::Refused(Gate::Race, _)) => format!("Patroni would not complete {change}"),

@@ -163,6 +163,7 @@ fn ctl(outcome: &CtlOutcome, version: PatroniVersion) -> String {
 fn ctl_sends(request: &Request, to: Option<&str>) -> String {
     let candidate = match request.candidate() {
         Some(candidate) => format!("{candidate} is a replica without the nofailover tag"),
+        None if let Some(site) = request.site() => format!("at least one replica in the site {site} is eligible"),
         None => "at least one replica is eligible".to_owned(),
     };
     match to {

@@ -73,9 +73,11 @@ pub fn writes(gap: &Gap) -> String {
     match gap {
         Gap::None => "Writes continue.".to_owned(),
         Gap::Elsewhere => "Writes are not affected, because they go to the primary cluster.".to_owned(),
-        Gap::Shutdown { leader, loop_wait_seconds } => format!(
-            "Writes stop while {leader} shuts down, then for up to {loop_wait_seconds} s (loop_wait), {PROMOTION}."
-        ),
+        Gap::Shutdown { leader, loop_wait_seconds, backoff_seconds } => {
+            let settings = if *backoff_seconds == 0 { "loop_wait" } else { "loop_wait, primary_race_backoff" };
+            let seconds = loop_wait_seconds + backoff_seconds;
+            format!("Writes stop while {leader} shuts down, then for up to {seconds} s ({settings}), {PROMOTION}.")
+        }
         Gap::Promotion { loop_wait_seconds } => {
             format!("Writes are already down. They resume within {loop_wait_seconds} s (loop_wait), {PROMOTION}.")
         }

@@ -8,6 +8,7 @@ use crate::decision::leader::LeaderOutcome;
 use crate::decision::prediction::{GateReport, KnownBug, Prediction, Question, Racer, Standpoint, Why};
 use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
+use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Limitation, MemberStatus};
 use crate::words::phrase::{agreeing, counted, listed, sentence};
 use crate::words::step::{self, NO_HEALTHY_MEMBER, explain};
@@ -29,7 +30,11 @@ pub fn refusal(prediction: &Prediction) -> Vec<String> {
     match &stage.why {
         Why::Ctl(CtlOutcome::Refuses { message }) => of_patronictl(prediction, message),
         Why::Ctl(CtlOutcome::NoSuchOption { option }) => {
-            vec![format!("In version {}, patronictl failover has no option {option}.", stage.version)]
+            let command = match &prediction.question {
+                Question::Change { kind, .. } => kind.name(),
+                Question::Crash { .. } | Question::Event { .. } => Kind::Failover.name(),
+            };
+            vec![format!("In version {}, patronictl {command} has no option {option}.", stage.version)]
         }
         Why::Api(node, kind, request) => of_api(node, *kind, request),
         Why::Leader(node) => of_leader(node).into_iter().map(|clause| stated(&node.view(), &clause)).collect(),
@@ -56,6 +61,9 @@ pub fn unfit_replicas(prediction: &Prediction) -> Vec<String> {
                 Step::NotSync
                     | Step::Ahead { .. }
                     | Step::HigherPriority { .. }
+                    | Step::RequestedSiteFirst { .. }
+                    | Step::RemoteSiteFirst { .. }
+                    | Step::CurrentSiteFirst { .. }
                     | Step::Votes { .. }
                     | Step::LeftToCandidate { .. }
             )
@@ -102,10 +110,11 @@ fn of_api(node: &Standpoint, kind: Kind, request: &Request) -> Vec<String> {
 /// What is behind an error message of patronictl or the REST API. A message that is clear is repeated.
 fn of_message(view: &View<'_>, request: &Request, message: &str) -> Vec<String> {
     let says = |parts: &[&str]| parts.iter().any(|part| message.contains(part));
-    let clauses = if says(&["does not exist", "with sync_standby"]) {
-        exclusions(view, request.candidate())
-    } else if says(&["No candidates found", "members except leader"]) {
-        exclusions(view, None)
+    let site = request.site().filter(|_| view.has(Behaviour::Sites));
+    let clauses = if says(&["does not exist", "with sync_standby", "members in site"]) {
+        exclusions(view, request.candidate(), site)
+    } else if says(&["No candidates found", "members except leader"]) || site.is_some() && says(&["sync_standby"]) {
+        exclusions(view, None, site)
     } else if says(&["can not find sync_standby"]) {
         vec!["synchronous mode is on, but no current member is a synchronous standby".to_owned()]
     } else if says(&["is not the leader", "leader name does not match", "cluster has no "]) {
@@ -129,10 +138,11 @@ fn of_message(view: &View<'_>, request: &Request, message: &str) -> Vec<String> 
 pub(super) fn of_leader(node: &Standpoint) -> Vec<String> {
     let (decision, view) = (node.lead(), node.view());
     let (leader, candidate) = (&node.node, view.failover().and_then(|request| request.candidate()));
+    let site = view.failover().and_then(|request| request.site.as_deref());
     let mut clauses = Vec::new();
     for step in &decision.steps {
         match step {
-            Step::CandidateNotSync { .. } | Step::NoCandidates(_) => return exclusions(&view, candidate),
+            Step::CandidateNotSync { .. } | Step::NoCandidates(_) => return exclusions(&view, candidate, site),
             Step::Limited { member, limitation } => clauses.push(unfit(&view, member, *limitation)),
             // If no member is healthy, the quorum is beside the point.
             Step::Votes { start, votes, quorum, applies: true } if start < votes && votes < quorum => {
@@ -142,6 +152,9 @@ pub(super) fn of_leader(node: &Standpoint) -> Vec<String> {
                         "{candidate} is healthy, but the quorum needs {needed} healthy replicas, and Patroni {} on {leader} \
                          counts only the named candidate",
                         node.version
+                    ),
+                    _ if let Some(site) = site => format!(
+                        "the quorum needs {needed} healthy replicas, and {leader} counts only the {found} in the site {site}"
                     ),
                     _ => format!("the quorum needs {needed} healthy replicas, and {leader} finds only {found}"),
                 };
@@ -180,14 +193,17 @@ pub(super) fn of_leader(node: &Standpoint) -> Vec<String> {
     }]
 }
 
-/// Why the candidate is not considered at all; without one, why no replica is.
-fn exclusions(view: &View<'_>, candidate: Option<&str>) -> Vec<String> {
-    let members = view.cluster.members.iter().map(|member| member.name.as_str());
-    let mut replicas = members.filter(|name| Some(*name) != view.cluster.leader_name()).peekable();
-    match candidate {
-        Some(candidate) => vec![exclusion(view, candidate)],
-        None if replicas.peek().is_none() => vec!["the cluster has no replica".to_owned()],
-        None => first_few(replicas.map(|name| exclusion(view, name))),
+/// Why the candidate is not considered at all; without one, why no replica is, or none in the requested site.
+fn exclusions(view: &View<'_>, candidate: Option<&str>, site: Option<&str>) -> Vec<String> {
+    let members = || view.cluster.members.iter().filter(|member| site.is_none() || member.site.as_deref() == site);
+    let names = members().map(|member| member.name.as_str());
+    let mut replicas = names.filter(|name| Some(*name) != view.cluster.leader_name()).peekable();
+    match (candidate, site) {
+        (Some(candidate), _) => vec![exclusion(view, candidate)],
+        (None, Some(site)) if members().next().is_none() => vec![format!("no member is in the site {site}")],
+        (None, Some(site)) if replicas.peek().is_none() => vec![format!("the site {site} has no replica")],
+        (None, None) if replicas.peek().is_none() => vec!["the cluster has no replica".to_owned()],
+        (None, _) => first_few(replicas.map(|name| exclusion(view, name))),
     }
 }
 

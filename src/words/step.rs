@@ -90,6 +90,16 @@ fn clause(step: &Step<'_>, size: fn(i128) -> String) -> String {
         Step::HigherPriority { member, theirs, mine } => {
             format!("{member} has the same WAL position and a higher failover_priority ({theirs} against {mine})")
         }
+        Step::RequestedSiteFirst { member, requested, .. } => {
+            format!("{member} has the same WAL position and is in the requested site {requested}")
+        }
+        Step::RemoteSiteFirst { member, current, .. } => {
+            format!("{member} has the same WAL position and is outside the site {current}, which the leader is to leave")
+        }
+        Step::CurrentSiteFirst { member, current, .. } => {
+            format!("{member} has the same WAL position and is in the last leader's site {current}")
+        }
+        Step::LeavesSite { current, .. } => format!("no member in the last leader's site {current} has as much WAL"),
         Step::FormerLeaderPriorityIgnored { member, theirs, .. } => {
             format!("the former leader {member} has failover_priority {theirs}, which is ignored")
         }
@@ -104,6 +114,7 @@ fn clause(step: &Step<'_>, size: fn(i128) -> String) -> String {
         Step::PausedForeignSystem => {
             "the cluster is paused, and its system identifier differs from the cluster's".to_owned()
         }
+        Step::IsStandbyLeader => "it already replicates from the source of the standby cluster".to_owned(),
         Step::IsPrimary => "it is already running as a primary".to_owned(),
         Step::NotSync => "it is not a synchronous standby (not in /sync)".to_owned(),
         Step::NotInFailsafe => "it is not in /failsafe".to_owned(),

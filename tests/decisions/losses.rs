@@ -138,7 +138,7 @@ fn a_crash_costs_what_quorum_names() {
             let config = world.read_by_leader().config();
             assert_eq!(
                 Some(*seconds),
-                outcome.writes.seconds(config.ttl_seconds, config.loop_wait_seconds),
+                outcome.writes.seconds(config),
                 "{folder:?}"
             );
         }

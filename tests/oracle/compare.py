@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Gives generated scenarios to real Patroni, release by release, and to patrolint, and shows where they disagree.
 
-    tests/oracle/compare.py [--seed N] [--count N] [--exhaustive] [--only PARTS] [--jobs N] [--env DIR] [--keep DIR]
+    tests/oracle/compare.py [--seed N] [--count N] [--exhaustive | --sites] [--only PARTS] [--jobs N] [--env DIR] [--keep DIR]
                             [RELEASE ...]
 
 Makes what it needs: the Python environment and the releases (in --env; `setup.sh` does it) and patrolint's answers
@@ -41,6 +41,7 @@ def main():
     arguments.add_argument('--first', type=int, default=0, help='number of the first scenario (to repeat a single one)')
     arguments.add_argument('--count', type=int, help='scenarios for each release; default: 1000, or all small clusters')
     arguments.add_argument('--exhaustive', action='store_true', help='all small clusters instead of random ones')
+    arguments.add_argument('--sites', action='store_true', help='the members have sites')
     arguments.add_argument('--only', default=','.join(PARTS), help='parts of the verdict: ' + ','.join(PARTS))
     arguments.add_argument('--jobs', type=int, default=os.cpu_count(), help='releases at a time')
     arguments.add_argument('--env', type=pathlib.Path, default=TARGET / 'oracle', help='what setup.sh made, or makes now')
@@ -78,7 +79,7 @@ def main():
     for (scenario, path, real, ours), where in total.shown.items():
         kind, index = scenario.split('-')
         # Those of rare.jsonl are in every run.
-        only = ' --only loops' if kind.startswith('l') else ''
+        only = {'l': ' --only loops', 't': ' --sites'}.get(kind[0], '')
         again = {'x': f'--exhaustive --first {index}', 'rare': ''}.get(kind, f'--seed {kind[1:]} --first {index}{only}') + ' --count 1'
         print(f'\n{scenario}: {path} in {" ".join(where)}\n  Patroni:   {real}\n  patrolint: {ours}\n'
               f'  again:     tests/oracle/compare.py {again} {where[-1]}')
@@ -104,8 +105,8 @@ def generate(path, options, deviations):
         elif parts == ['loops']:
             write('gen_loops.py', options.first, options.count, '--seed', str(options.seed))
         else:
-            write('gen_scenarios.py', options.first, options.count, '--seed', str(options.seed))
-            if 'loops' in parts:
+            write('gen_scenarios.py', options.first, options.count, '--seed', str(options.seed), *['--sites'] * options.sites)
+            if 'loops' in parts and not options.sites:
                 write('gen_loops.py', options.first, -(-options.count // TO_ONE_LOOP), '--seed', str(options.seed))
             file.write((HERE / 'rare.jsonl').read_text())
             file.flush()

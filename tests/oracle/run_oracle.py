@@ -119,7 +119,7 @@ def _fake_sleep(seconds):
     Clock.now += seconds
 
 
-TIME_SHIM = _Shim(_time, time=_fake_time, sleep=_fake_sleep)
+TIME_SHIM = _Shim(_time, time=_fake_time, monotonic=_fake_time, sleep=_fake_sleep)
 DT_SHIM = _Shim(_datetime, datetime=_FakeDateTime)
 
 
@@ -498,6 +498,9 @@ class FakePGConfig:
     def get(self, *a):
         return None
 
+    def recovery_params_match(self, member):
+        return bool(self.pg.f.get('follows_remote', False))
+
     def set_synchronous_standby_names(self, value):
         if (value or '') == self.pg.ssn:
             return False
@@ -682,6 +685,7 @@ class Env:
         p.version = PATRONI_VERSION
         p.scheduled_restart = {}
         p._received_sigterm = False
+        p._site = self.dcs._site = self.pg.site = facts.get('site')
         # tags of *this* process: through the real filter
         p.config = TagCfg(tags=tags)
         if hasattr(PatroniCls, '_get_tags'):
@@ -774,7 +778,8 @@ def parse_tags(raw_member):
 
 def do_api(env, action, body=None):
     fields = json.dumps({k: v for k, v in (('leader', action.get('leader')), ('candidate', action.get('candidate')),
-                                           ('scheduled_at', action.get('scheduled_at'))) if v is not None})
+                                           ('scheduled_at', action.get('scheduled_at')),
+                                           ('site', action.get('site'))) if v is not None})
     h = OracleHandler(FakeServer(env.patroni), (fields if body is None else body).encode())
     out = {}
     try:
@@ -1065,7 +1070,9 @@ def run_scenario(sc):
             except Exception:
                 sched = None
             env.dcs.writes = []
-            env.dcs.manual_failover(action.get('leader'), action.get('candidate'), scheduled_at=sched)
+            has_sites = 'site' in inspect.signature(env.dcs.manual_failover).parameters
+            site = {'site': action.get('site')} if has_sites else {}
+            env.dcs.manual_failover(action.get('leader'), action.get('candidate'), scheduled_at=sched, **site)
             failover_value = env.dcs.writes[-1][1]
     fo_raw = raw if failover_value is None else dict(raw, failover=failover_value)
     fo_nodes = nodes if fo_raw is raw or raw.get('failover') == failover_value else build_nodes(fo_raw)

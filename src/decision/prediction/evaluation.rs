@@ -1,6 +1,6 @@
 //! One world, all gates: what happens if the facts are exactly these.
 
-use crate::decision::api::{ApiOutcome, Kind, Polled, Request, poll_failover_result};
+use crate::decision::api::{ApiOutcome, Kind, Polled, Request, poll_failover_result, polled_seconds};
 use crate::decision::ctl::{self, CtlOutcome};
 use crate::decision::leader::LeaderOutcome;
 use crate::decision::prediction::crash::{evaluate_crash, race_of_nodes};
@@ -11,6 +11,7 @@ use crate::decision::prediction::question::{Question, Via};
 use crate::decision::prediction::shutdown;
 use crate::decision::prediction::standpoint::Standpoint;
 use crate::evidence::world::{World, WorldNode};
+use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{LocalState, MemberStatus, ScheduledAt, Silence};
 use crate::model::version::PatroniVersion;
 
@@ -33,6 +34,9 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
     let (api_report, answer) = api_gate(world, api_node.as_deref(), kind, &request, via);
     let falls_back = api_report.verdict == GateVerdict::Bypassed;
     gates.push(api_report);
+    let reading = api_node.and_then(|name| world.nodes.get(&name)).map(|node| world.read_by(node));
+    let served_by = reading.filter(|_| via != Via::Dcs && !falls_back);
+    let request = served_by.map_or_else(|| request.clone(), |api| request.clone().read_by(api.behaviours()));
     let key = request.key(world.now);
     let due = key.scheduled_at.as_ref().and_then(ScheduledAt::seconds).unwrap_or(world.now);
     let now = world.now.max(due);
@@ -64,15 +68,19 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
         let (status, body) = poll_failover_result(kind, request.candidate(), polled);
         (Some(status), body)
     };
+    let nothing = match served_by.filter(|api| api.behaviours().has(Behaviour::UnknownResultIsExplained)) {
+        Some(api) => Polled::NothingWithin(polled_seconds(api.config().loop_wait_seconds)),
+        None => Polled::Nothing,
+    };
     let (http_status, http_body) = match gate {
         Some(Gate::Ctl) => (None, None),
         _ if !on_the_way(Gate::Api) => (None, None),
         Some(Gate::Api) => (answer.status, answer.body),
         _ if answer.status == Some(202) => (answer.status, answer.body),
-        Some(Gate::Leader) if world.leader().is_some() && race.leader_waits_for_ever => polled(Polled::Nothing),
+        Some(Gate::Leader) if world.leader().is_some() && race.leader_waits_for_ever => polled(nothing),
         Some(Gate::Leader) => polled(Polled::Fails),
         Some(Gate::Race) if race.former_leader_returns => polled(Polled::Fails),
-        Some(Gate::Race) => polled(Polled::Nothing),
+        Some(Gate::Race) => polled(nothing),
         None => polled(Polled::Succeeds(&race.winners)),
     };
     let winners = if gate.is_none() || gate == Some(Gate::Race) { race.winners } else { Vec::new() };

@@ -171,7 +171,7 @@ pub(super) fn cost(world: &World, event: Event, nodes: &[String], evaluation: &E
         (Event::PostgresCrash, Some(_)) if evaluation.accepted => {
             Some(Losses { writes: Gap::Failover { least_seconds: 0, seconds: 2 * loop_wait }, ..loss()? })
         }
-        (Event::Shutdown, Some(_)) if evaluation.accepted => losses::of_change(world, &evaluation.winners),
+        (Event::Shutdown, Some(_)) if evaluation.accepted => losses::of_change(world, None, &evaluation.winners),
         (Event::PatroniCrash, Some(leader)) => {
             let losses = loss()?;
             let frees_commits = world.read_by_leader().behaviours().has(Behaviour::StartFreesCommits);

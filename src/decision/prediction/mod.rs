@@ -19,6 +19,7 @@ pub mod shutdown;
 mod standpoint;
 pub mod trace;
 pub mod ways;
+pub mod workaround;
 
 use std::sync::Arc;
 
@@ -325,7 +326,7 @@ fn let_start(
 /// What it costs.
 fn cost(world: &World, question: &Question, evaluation: &Evaluation) -> Option<Losses> {
     match question {
-        Question::Change { .. } => losses::of_change(world, &evaluation.winners),
+        Question::Change { request, .. } => losses::of_change(world, request.candidate(), &evaluation.winners),
         Question::Event { event, nodes } => incident::cost(world, *event, nodes, evaluation),
         Question::Crash { .. } if Failsafe::of(world).is_some() => None,
         Question::Crash { nodes } if nodes.is_empty() => losses::of_crash(world, world.leader().into_iter()),

@@ -60,7 +60,7 @@ pub enum BlockerKind {
     Paused,
     /// The request is not valid in any cluster.
     Request,
-    /// The member gives way to one with more WAL or a higher priority.
+    /// The member gives way to one with more WAL, in a preferred site, or with a higher priority.
     Outranked,
     /// This member, or the former leader, still runs as a primary.
     PrimaryAlive,
@@ -288,9 +288,10 @@ fn of_names(cluster: &Cluster, kind: Kind, request: &Request) -> Vec<Blocker> {
     blockers
 }
 
-/// The replicas that a request is about: its candidate, or all of them.
+/// The replicas that a request is about: its candidate, those of its site, or all of them.
 pub(super) fn considered<'a>(cluster: &'a Cluster, request: &'a Request) -> impl Iterator<Item = &'a str> {
-    let names = cluster.members.iter().map(|member| member.name.as_str());
+    let in_site = cluster.members.iter().filter(|it| request.site().is_none() || it.site.as_deref() == request.site());
+    let names = in_site.map(|member| member.name.as_str());
     names.filter(|name| Some(*name) != cluster.leader_name() && request.candidate().is_none_or(|it| it == *name))
 }
 

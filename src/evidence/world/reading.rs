@@ -107,7 +107,10 @@ impl Change {
                 let others = loaded.members.iter().filter(|member| member.name != *name);
                 loaded.members = others.cloned().collect::<Vec<_>>().into();
             }
-            Self::Request(request) => loaded.failover = Some(request.clone()),
+            Self::Request(request) => {
+                let site = request.site.clone().filter(|_| behaviours.has(Behaviour::Sites));
+                loaded.failover = Some(FailoverKey { site, ..request.clone() });
+            }
             Self::Position(bytes) if behaviours.has(Behaviour::StatusHoldsPosition) => loaded.last_lsn = *bytes,
             Self::Position(_) => {}
             Self::LessLag(bytes) => loaded.last_lsn = loaded.last_lsn.saturating_sub(*bytes).max(0),

@@ -191,6 +191,14 @@ impl MemberStatus {
         }
     }
 
+    /// The site that it reports.
+    pub fn site(&self) -> Option<&str> {
+        match self {
+            Self::Unreachable(_) => None,
+            Self::Reachable { site, .. } => site.as_deref(),
+        }
+    }
+
     /// The WAL position; 0 of an unreachable member and of a primary.
     pub fn wal_position(&self) -> i128 {
         match self {

@@ -10,6 +10,9 @@ pub fn labels(question: &Question) -> Labels {
     let (action, candidate) = action_and_candidate(question);
     let nodes = question.nodes().join(",");
     let mut labels = vec![("action", action), ("candidate", candidate)];
+    if let Question::Change { request, .. } = question {
+        labels.extend(request.site().map(|site| ("site", site.to_owned())));
+    }
     labels.extend((!nodes.is_empty()).then_some(("nodes", nodes)));
     [labels, command_label("predict")].concat()
 }

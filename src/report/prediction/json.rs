@@ -79,6 +79,9 @@ struct Asked<'a> {
     outage_seconds: Option<i128>,
     leader: Option<&'a str>,
     candidate: Option<&'a str>,
+    /// The site in which the new leader is to be.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    site: Option<&'a str>,
     scheduled_at: Option<&'a str>,
     via: Option<Via>,
     /// The nodes to which it happens; empty: the leader.
@@ -226,6 +229,9 @@ impl<'a> KnownBugDocument<'a> {
 struct WayDocument<'a> {
     what: String,
     command: Option<String>,
+    /// How to get back to the former state. Only the workarounds for a known bug have it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rollback: Option<String>,
     outcome: String,
     winners: &'a [String],
     /// What it costs; null with more than 63 members.
@@ -304,6 +310,7 @@ pub(crate) fn document(report: &Report, is_withheld: bool) -> Document<'_> {
             .map(|way| WayDocument {
                 what: ways_words::what(way),
                 command: ways_words::command(&way.measure, &prediction.target),
+                rollback: ways_words::rollback(way),
                 outcome: ways_words::way(way),
                 winners: &way.winners,
                 losses: way.losses.as_ref().map(losses),
@@ -362,6 +369,7 @@ fn asked(question: &Question) -> Asked<'_> {
             action: kind.name(),
             leader: request.leader(),
             candidate: request.candidate(),
+            site: request.site(),
             scheduled_at: request.scheduled_at(),
             via: Some(*via),
             ..Asked::default()

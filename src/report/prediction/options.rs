@@ -47,6 +47,9 @@ pub fn add(prediction: &Prediction, out: &mut Document<'_>) {
         if !risks.is_empty() {
             add_line(format!("Risk: {}", risks.join(" ")));
         }
+        if let Some(rollback) = ways::rollback(way) {
+            add_line(format!("Rollback: {rollback}"));
+        }
     }
 }
 

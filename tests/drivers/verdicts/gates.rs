@@ -37,8 +37,12 @@ pub fn written_key(request: &Request, now: f64) -> String {
         ParsedTime::Zoned { iso, .. } | ParsedTime::Naive(iso) => Some(iso),
         ParsedTime::BadOffset | ParsedTime::Invalid => None,
     });
-    let fields =
-        [("leader", request.leader()), ("member", request.candidate()), ("scheduled_at", scheduled_at.as_deref())];
+    let fields = [
+        ("leader", request.leader()),
+        ("member", request.candidate()),
+        ("site", request.site()),
+        ("scheduled_at", scheduled_at.as_deref()),
+    ];
     let mut json = Json::default();
     json.begin('{');
     for (name, value) in fields {
@@ -88,7 +92,7 @@ pub fn api(
         out.text_field("exception", &raised.to_string());
     }
     if accepted && !is_own_body {
-        out.text_field("failover_key", &written_key(request, scenario.now));
+        out.text_field("failover_key", &written_key(&request.clone().read_by(scenario.behaviours), scenario.now));
     }
     if !is_own_body {
         out.field("logs", |out| logs(&api::log_lines(scenario.behaviours, kind, request, &decision.outcome), out));
@@ -115,6 +119,9 @@ pub fn ctl(scenario: &Scenario<'_>, kind: Kind, request: &Request, out: &mut Jso
     }
     if kind == Kind::Failover && offered.scheduled_at.take().is_some() {
         note = Some("no --scheduled option for failover");
+    }
+    if !scenario.behaviours.has(Behaviour::Sites) && offered.site.take().is_some() {
+        note = Some("this patronictl has no --site option");
     }
     let outcome = do_failover_or_switchover(
         scenario.behaviours,
@@ -186,12 +193,14 @@ fn write_note(note: Option<&str>, out: &mut Json) {
 fn post_body(kind: Kind, request: &Request, nulls: bool) -> String {
     let (leader, candidate) = (("leader", &request.leader), ("candidate", &request.candidate));
     let scheduled_at = ("scheduled_at", &request.scheduled_at);
-    let fields = if nulls { [leader, candidate, scheduled_at] } else { [candidate, leader, scheduled_at] };
+    let site = ("site", &request.site);
+    let fields = if nulls { [leader, candidate, scheduled_at, site] } else { [candidate, leader, scheduled_at, site] };
     let mut body = String::from("{");
     for (name, value) in fields {
         let is_sent = match name {
             "candidate" => true,
             "leader" => nulls || kind == Kind::Switchover,
+            "site" => value.is_some(),
             _ => nulls || value.is_some(),
         };
         if is_sent {
