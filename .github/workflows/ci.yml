@@ -53,7 +53,7 @@ jobs:
             "features stores clusters",
             "healthy changes operators",
             "laws release",
-            "api deny",
+            "api deny sites",
             "packaging bounds",
             "fuzz",
             "mutants"

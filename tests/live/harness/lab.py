@@ -13,6 +13,7 @@ import signal
 import subprocess
 import tempfile
 import time
+from collections.abc import Callable
 
 from harness import programs as installed
 from harness.network import Loopback
@@ -32,14 +33,14 @@ RUNNING = ('running', 'streaming')
 class Lab(BaseCluster):
     """A running cluster `demo` with the nodes pg1, pg2, …
 
-    `mode` is that of `synchronous_mode`: off, on or quorum; `tags` are by node, `settings` dynamic ones. With a `network` each node has
-    a host of its own. A `store` is used in place of one etcd. `postgresql` is a major version.
+    `mode` is that of `synchronous_mode`: off, on or quorum; `tags` and `sites` are by node, `settings` dynamic ones. With a `network`
+    each node has a host of its own. A `store` is used in place of one etcd. `postgresql` is a major version. Sites need Patroni 5.
     """
     scope = 'demo'
     prefix = f'/service/{scope}/'
 
     def __init__(self, servers, release, mode='off', nodes=3, dcs='etcd3', tags=None, settings=None, network=None, store=None,
-                 scope=None, postgresql=None):
+                 scope=None, postgresql=None, sites=None):
         self.servers, self.release = servers, release
         if scope:
             self.scope, self.prefix = scope, f'/service/{scope}/'
@@ -61,7 +62,7 @@ class Lab(BaseCluster):
         self.nodes = {}
         for number in range(1, nodes + 1):
             name = f'pg{number}'
-            self.nodes[name] = Node(self, name, (tags or {}).get(name, {}))
+            self.nodes[name] = Node(self, name, (tags or {}).get(name, {}), (sites or {}).get(name))
         first, *others = self.nodes.values()
         first.start()
         wait_for(lambda: self.leader() == first.name and first.status().get('state') in RUNNING, 'the first leader', 240)
@@ -112,6 +113,17 @@ class Lab(BaseCluster):
             return not self.ailment() and not (time.sleep(1) or self.ailment())
         self.wait_for_health(twice, 240)
 
+    def count_loops(self, count: int) -> Callable[[], bool]:
+        """A condition that holds once each running node has read the DCS in so many more seconds, and so has run as many HA loops."""
+        seen = {node: {node.status().get('dcs_last_seen'), None} for node in self.nodes.values() if node.runs()}
+        wanted = {node: len(times) + count for node, times in seen.items()}
+
+        def have_passed() -> bool:
+            for node, times in seen.items():
+                times.add(node.status().get('dcs_last_seen'))
+            return all(wanted[node] <= len(times) for node, times in seen.items())
+        return have_passed
+
     def recover(self):
         """Like `wait_until_healthy`; each member that does not find back by itself gets a new copy, as from an operator."""
         for _ in self.nodes:
@@ -160,11 +172,14 @@ class Lab(BaseCluster):
         if not mode:
             return '/sync is not empty yet' if standbys else None
         able = [node for node in running if node is not leader and not node.tags.get('nosync')]
+        able = chosen_by_site(config.get('synchronous_cross_site'), leader, able, count)
         voters = [node for node in able if not node.tags.get('nofailover')]
         wanted = len(voters) if mode == 'quorum' else min(count, len(able))
         is_steady = mode != 'quorum' or sync.get('quorum') == max(0, len(standbys) - count)
         if sync.get('leader') != leader.name or len(standbys) < wanted or not is_steady:
             return '/sync is not steady'
+        if leader.site and len(able) < len(standbys):
+            return '/sync still names a standby of the wrong site'
         if not {node.name for node in running} >= set(standbys):
             return '/sync names a node that is down'
         return None
@@ -174,8 +189,8 @@ class Node(BaseMember):
     """Patroni with its PostgreSQL."""
     rest_seconds = 120
 
-    def __init__(self, lab, name, tags):
-        self.lab, self.name, self.tags = lab, name, tags
+    def __init__(self, lab, name, tags, site=None):
+        self.lab, self.name, self.tags, self.site = lab, name, tags, site
         self.folder = lab.make_folder(lab.folder / name)
         self.data, self.log = self.folder / 'data', self.folder / 'patroni.log'
         self.host = lab.network.host() if lab.network else Loopback()
@@ -193,7 +208,7 @@ class Node(BaseMember):
             return {'username': name, 'password': SECRET}
         # JSON is YAML.
         self.configuration.write_text(json.dumps({
-            'scope': self.lab.scope, 'name': self.name,
+            'scope': self.lab.scope, 'name': self.name, **({'site': self.site} if self.site else {}),
             'restapi': {'listen': self.rest, 'connect_address': rest or self.rest, **self.restapi},
             **sections,
             **self.lab.store.section_of(self),
@@ -257,6 +272,18 @@ class Node(BaseMember):
         """Who streams from it."""
         rows = self.status().get('replication', [])
         return {row.get('application_name') for row in rows if row.get('state') == 'streaming'}
+
+
+def chosen_by_site(cross_site: str | None, leader: Node, standbys: list[Node], count: int) -> list[Node]:
+    """The standbys that may be synchronous with this value of `synchronous_cross_site`, if `count` of them are wanted."""
+    if not leader.site:
+        return standbys
+    local = [node for node in standbys if node.site == leader.site]
+    remote = [node for node in standbys if node.site not in (None, leader.site)]
+    first, fallback = {
+        'local_only': (local, []), 'prefer_local': (local, remote),
+        'remote_only': (remote, []), 'prefer_remote': (remote, local)}.get(cross_site, (standbys, []))
+    return first + fallback[:max(0, count - len(first))]
 
 
 @functools.cache

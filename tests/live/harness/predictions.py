@@ -18,21 +18,22 @@ class Trial:
         standbys = (json.loads(self.lab.keys().get('sync') or '{}').get('sync_standby') or '').split(',')
         return leader, *sorted((name for name in names if name != leader), key=lambda name: (name not in standbys, name))
 
-    def switchover(self, via, leader=None, candidate=None, at=None):
-        self.change('switchover', via, leader, candidate, at)
+    def switchover(self, via, leader=None, candidate=None, at=None, site=None):
+        return self.change('switchover', via, leader, candidate, at, site)
 
     def failover(self, via, candidate, leader=None):
-        self.change('failover', via, leader, candidate, None)
+        return self.change('failover', via, leader, candidate, None, None)
 
-    def change(self, kind, via, leader, candidate, at):
-        given = {'--leader': leader, '--candidate': candidate, '--at': at}
+    def change(self, kind, via, leader, candidate, at, site):
+        """Returns the prediction."""
+        given = {'--leader': leader, '--candidate': candidate, '--at': at, '--site': site}
         words = [word for option, value in given.items() if value for word in (option, value)]
         before = self.lab.leader()
         log = self.lab.nodes[before].log
         logged = log.stat().st_size
         prediction = self.predict(kind, *words, '--via', via)
         do = {'api': self.ask_the_leader, 'ctl': self.run_patronictl, 'dcs': self.write_the_key}[via]
-        seen = do(before, kind, leader, candidate, at)
+        seen = do(before, kind, leader, candidate, at, site)
         if seen.get('status') == 202:
             wait_for(lambda: not self.lab.request(), 'the scheduled switchover', 120)
         after = wait_for(self.lab.leader, 'a leader', ELECTION_SECONDS)
@@ -44,6 +45,7 @@ class Trial:
         self.compare(f'{kind} {" ".join(words)} via {via}', prediction, before, seen)
         if seen['accepted']:
             self.lab.wait_until_healthy()
+        return prediction
 
     def crash(self):
         """Kills the leader's Patroni and PostgreSQL."""
@@ -61,15 +63,16 @@ class Trial:
     def predict(self, *words):
         return patrolint('predict', *words, '--online', '-c', self.lab.configuration, '--format', 'json').json
 
-    def ask_the_leader(self, before, kind, leader, candidate, at):
-        body = {'leader': leader, 'candidate': candidate, 'scheduled_at': at}
+    def ask_the_leader(self, before, kind, leader, candidate, at, site):
+        body = {'leader': leader, 'candidate': candidate, 'scheduled_at': at, 'site': site}
         body = {name: value for name, value in body.items() if value}
         status, text = self.lab.nodes[before].ask('POST', '/' + kind, body)
         return answer(status, text)
 
-    def run_patronictl(self, before, kind, leader, candidate, at):
+    def run_patronictl(self, before, kind, leader, candidate, at, site):
         names = '--master' if self.lab.release.startswith('2.') else '--leader'
-        given = {names: leader or (before if kind == 'switchover' else None), '--candidate': candidate, '--scheduled': at}
+        given = {names: leader or (before if kind == 'switchover' else None), '--candidate': candidate, '--scheduled': at,
+                 '--site': site}
         words = [word for option, value in given.items() if value for word in (option, value)]
         ran = self.lab.ctl(kind, self.lab.scope, *words, '--force')
         output = ran.stdout + ran.stderr
@@ -83,21 +86,23 @@ class Trial:
             return answer(202, done[0])
         return answer(None, output)
 
-    def write_the_key(self, before, kind, leader, candidate, at):
-        key = {'leader': leader or (before if kind == 'switchover' else None), 'member': candidate, 'scheduled_at': at}
+    def write_the_key(self, before, kind, leader, candidate, at, site):
+        key = {'leader': leader or (before if kind == 'switchover' else None), 'member': candidate, 'scheduled_at': at, 'site': site}
         self.lab.store.put(self.lab.prefix + 'failover', json.dumps({name: value for name, value in key.items() if value}))
         wait_for(lambda: not self.lab.request(), 'the end of the request', ELECTION_SECONDS)
         return {'gate': 'leader', 'status': None}
 
     def compare(self, question, prediction, before, seen):
-        """Prints a line, and what differs."""
-        differences = list(differences_between(prediction, before, seen))
-        self.pairs += 1
-        self.failures += bool(differences)
+        """Compares the prediction of a change of leader with what was seen."""
         outcome = seen['leader'] if seen['accepted'] else f'refused by {seen["gate"]}'
         told = ' '.join(str(part) for part in (seen.get('status'), seen.get('body') or seen.get('message')) if part)
-        mark = 'DIFFERS' if differences else 'ok'
-        print(f'{mark:8}{self.lab.release:8}{before}: {question}: {outcome}{told and f" ({told})"}', flush=True)
+        self.record(f'{before}: {question}: {outcome}{told and f" ({told})"}', list(differences_between(prediction, before, seen)))
+
+    def record(self, title, differences):
+        """Counts a prediction, and prints a line and what differs."""
+        self.pairs += 1
+        self.failures += bool(differences)
+        print(f'{"DIFFERS" if differences else "ok":8}{self.lab.release:8}{title}', flush=True)
         for name, predicted, observed in differences:
             print(f'          {name}: predicted {predicted!r}, observed {observed!r}', flush=True)
 
