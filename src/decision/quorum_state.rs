@@ -6,9 +6,10 @@
 //!
 //! [`crate::model::behaviour::Behaviour::QuorumCommit`] is the caller's business: releases without it have no
 //! such states. Neither is the minimum that `synchronous_mode_strict` adds to `synchronous_standby_names` here; `Ha` adds
-//! it while writing.
+//! it while writing. Releases with [`Behaviour::StrictModeKeepsStandbys`] do not run the resolver at all while the mode is
+//! strict and no standby is active: see [`crate::decision::sync_strict`].
 //!
-//! Source: patroni/quorum.py, 4.0.0 to 4.1.6.
+//! Source: patroni/quorum.py, 4.0.0 to 5.0.0.
 
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::model::behaviour::{Behaviour, Behaviours};
@@ -46,6 +47,8 @@ pub struct QuorumState {
     pub sync_wanted: i128,
     /// The node that leads now; not `leader` right after a failover.
     pub leader_wanted: String,
+    /// `synchronous_standby_names` became stricter, and `/sync` does not reflect that yet.
+    pub is_catching_up: bool,
 }
 
 /// One write to the DCS or to PostgreSQL.
@@ -190,7 +193,8 @@ impl QuorumState {
     /// Source: patroni/quorum.py, `QuorumStateResolver.__iter__`, 4.1.5.
     pub fn resolve(&self, behaviours: Behaviours) -> Resolution {
         let start = self.as_resolver_reads_it();
-        let mut resolver = Resolver { state: start.clone(), behaviours, transitions: Vec::new(), warning: None };
+        let mut resolver =
+            Resolver { state: start.clone(), behaviours, transitions: Vec::new(), warning: None, is_stricter: false };
         let transitions = resolver.generate_transitions().map(|()| merged(resolver.transitions));
         let mut end = start;
         for transition in transitions.iter().flatten() {
@@ -214,7 +218,7 @@ impl QuorumState {
         for _ in 0..MAXIMUM_RUNS {
             let before = settlement.end;
             let resolution = before.resolve(behaviours);
-            settlement.end = QuorumState { numsync_confirmed: resolution.end.caught_up(), ..resolution.end.clone() };
+            settlement.end = before.next_after(&resolution, behaviours);
             settlement.is_settled = resolution.transitions.as_ref().is_ok_and(Vec::is_empty);
             if !settlement.is_settled {
                 settlement.runs.push(resolution);
@@ -269,6 +273,17 @@ impl QuorumState {
         }
     }
 
+    /// What the next run starts from, after `run` has started from this state and the active nodes have caught up.
+    pub fn next_after(&self, run: &Resolution, behaviours: Behaviours) -> Self {
+        let end = &run.end;
+        let is_stricter = !self.sync.is_empty() && needs_catch_up((self.numsync, &self.sync), (end.numsync, &end.sync));
+        let promised = int(end.voters.len()).saturating_sub(end.quorum);
+        let is_catching_up = behaviours.has(Behaviour::QuorumCatchUp)
+            && (self.is_catching_up || is_stricter)
+            && needs_catch_up((promised, &end.voters), (end.numsync, &end.sync));
+        Self { numsync_confirmed: end.caught_up(), is_catching_up, ..end.clone() }
+    }
+
     /// `numsync_confirmed` once every active node in `synchronous_standby_names` has caught up.
     fn caught_up(&self) -> i128 {
         int(self.sync.intersection(&self.active).len())
@@ -287,12 +302,22 @@ impl QuorumState {
     }
 }
 
+/// Whether a commit that `old` acknowledged can be on too few standbys for `new`. Each is a number of standbys out of a set.
+///
+/// Source: patroni/quorum.py, `quorum_catchup_required`, 5.0.0.
+pub fn needs_catch_up(old: (i128, &CaseInsensitiveSet), new: (i128, &CaseInsensitiveSet)) -> bool {
+    let ((old_num, old_names), (new_num, new_names)) = (old, new);
+    old_num.saturating_sub(int(old_names.difference(new_names).len())).max(0) < new_num
+}
+
 /// A run: the state as it changes, and the transitions so far.
 struct Resolver {
     state: QuorumState,
     behaviours: Behaviours,
     transitions: Vec<Transition>,
     warning: Option<QuorumError>,
+    /// This run has made `synchronous_standby_names` stricter, so the standbys must catch up before `/sync` changes.
+    is_stricter: bool,
 }
 
 /// How an update of `/sync` departs from the quorum that it was given.
@@ -326,6 +351,12 @@ impl Resolver {
         }
         assertion(Assertion::LeaderIsWanted, self.state.leader == self.state.leader_wanted)?;
 
+        let state = &self.state;
+        let waits = state.is_catching_up && self.behaviours.has(Behaviour::QuorumCatchUp);
+        if waits && state.numsync_confirmed < state.numsync && !state.active.is_empty() {
+            return self.handle_catch_up();
+        }
+
         // After a restart or a failover nobody is confirmed yet: as many as the quorum lets us conclude are.
         let caught_up = self.state.caught_up();
         if self.state.numsync_confirmed == 0 && 0 < caught_up {
@@ -353,6 +384,33 @@ impl Resolver {
         }
         self.quorum_update(self.state.quorum, voters, Adjustment::NewLeader)?;
         Ok(self.state.sync.intersection(&self.state.active).is_empty())
+    }
+
+    /// `QuorumStateResolver.__handle_quorum_catchup`: until the standbys have caught up, `/sync` only gets stricter.
+    fn handle_catch_up(&mut self) -> Result<(), QuorumError> {
+        let state = &self.state;
+        let sync = state.active.clone();
+        let (mut voters, mut quorum) = (state.voters.clone(), state.quorum);
+        if quorum < int(voters.len()) {
+            voters = voters.union(&state.sync).union(&sync);
+            quorum += int(voters.difference(&state.voters).len());
+        } else if !voters.is_empty() && !sync.is_subset(&voters) {
+            // The quorum is too high to add voters, so only the leader's vote counts.
+            (voters, quorum) = (CaseInsensitiveSet::default(), 0);
+        }
+        let numsync = state.numsync.min(state.sync_wanted).min(int(sync.len()));
+        quorum = quorum.max(int(voters.len()) - numsync);
+        let has_voters = !voters.is_empty();
+        if quorum != state.quorum || voters != state.voters {
+            self.quorum_update(quorum, voters, Adjustment::None)?;
+        }
+        if numsync != self.state.numsync || sync != self.state.sync {
+            self.sync_update(numsync, sync)?;
+        }
+        if !has_voters {
+            self.push(TransitionKind::Restart);
+        }
+        Ok(())
     }
 
     /// `QuorumStateResolver.__handle_non_steady_cases`: a former run was interrupted, or its change is not confirmed.
@@ -554,6 +612,9 @@ impl Resolver {
             }
             self.push(TransitionKind::Restart);
         }
+        if self.is_stricter {
+            self.push(TransitionKind::Restart);
+        }
         self.state.quorum = quorum;
         self.state.voters = voters;
         self.state.check_invariants()?;
@@ -569,6 +630,9 @@ impl Resolver {
         if int(sync.len()) < numsync {
             return Err(QuorumError::SyncOfTooFew { numsync, sync });
         }
+        self.is_stricter |= self.behaviours.has(Behaviour::QuorumCatchUp)
+            && !self.state.sync.is_empty()
+            && needs_catch_up((self.state.numsync, &self.state.sync), (numsync, &sync));
         self.state.numsync = numsync;
         self.state.sync = sync;
         self.state.check_invariants()?;
@@ -639,6 +703,7 @@ mod tests {
             active: active.into_iter().collect(),
             sync_wanted: number(tail[0]),
             leader_wanted: tail[1].to_owned(),
+            is_catching_up: false,
         }
     }
 

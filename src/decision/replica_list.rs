@@ -1,6 +1,6 @@
 //! The standbys that replicate from the leader, and what keeps some of them from being synchronous.
 //!
-//! Source: patroni/postgresql/sync.py, `_ReplicaList`, 3.1.0 to 4.1.5; before, it was part of the functions that choose.
+//! Source: patroni/postgresql/sync.py, `_ReplicaList`, 3.1.0 to 5.0.0; before, it was part of the functions that choose.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
@@ -9,11 +9,14 @@ use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::decision::view::View;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Member, Raised, Tags};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::parse::python::lower;
 
 /// A row of `pg_stat_replication`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicaRow {
+    /// Tells the connections of one standby apart, as `pid` does.
+    pub connection: u64,
     /// `application_name`
     pub application_name: String,
     /// `state`, for example `streaming` or `catchup`.
@@ -54,6 +57,12 @@ pub enum Choice<'a> {
     },
     /// In quorum mode it would only be taken if there were too few that may be promoted.
     NoFailover,
+    /// `prefer_local` or `prefer_remote` finds enough standbys in the preferred sites.
+    OtherSitePreferred(CrossSiteMode),
+    /// This value of `synchronous_cross_site` excludes its site.
+    WrongSite(CrossSiteMode),
+    /// It has no site, and this value of `synchronous_cross_site` takes only standbys that have one.
+    NoSite(CrossSiteMode),
     /// It is too far behind.
     Lagging {
         /// How far, in bytes.
@@ -82,7 +91,7 @@ pub enum Choice<'a> {
 impl Choice<'_> {
     /// Whether it can be a synchronous standby, though others may be preferred.
     pub fn is_eligible(&self) -> bool {
-        matches!(self, Self::Chosen { .. } | Self::EnoughOthers { .. } | Self::NoFailover)
+        matches!(self, Self::Chosen { .. } | Self::EnoughOthers { .. } | Self::NoFailover | Self::OtherSitePreferred(_))
     }
 }
 
@@ -92,6 +101,10 @@ pub struct Candidate<'a> {
     pub index: usize,
     /// As the release names it.
     pub name: &'a str,
+    /// The site in its member key.
+    pub site: Option<&'a str>,
+    /// Which of its connections this is.
+    pub connection: u64,
     /// `sync_state` of its row.
     pub sync_state: &'a str,
     /// The position that counts, in bytes.
@@ -101,6 +114,11 @@ pub struct Candidate<'a> {
 }
 
 impl Candidate<'_> {
+    /// Whether it has the WAL up to this position, in bytes.
+    pub fn has_reached(&self, lsn: i128) -> bool {
+        self.lsn.is_some_and(|own| lsn <= own)
+    }
+
     /// Whether it must not be promoted.
     pub fn nofailover(&self) -> bool {
         self.tags.as_ref().is_ok_and(|tags| tags.nofailover())
@@ -149,6 +167,8 @@ pub fn replica_list<'a>(
         candidates.push(Candidate {
             index,
             name: if by_application { &replica.row.application_name } else { &member.name },
+            site: member.site.as_deref(),
+            connection: replica.row.connection,
             sync_state: &replica.row.sync_state,
             lsn: position(replica.row),
             tags: member.tags.as_ref().map_err(Clone::clone),

@@ -10,6 +10,9 @@ pub const FIRST_WITH_MULTIPLE_SYNC: u32 = 9_06_00;
 /// The first PostgreSQL that supports `ANY n (…)`.
 pub const FIRST_WITH_QUORUM_COMMIT: u32 = 10_00_00;
 
+/// The name of no standby. Strict mode sets it to make commits wait, in releases that do not use `*` for that.
+pub const STRICT_PLACEHOLDER: &str = crate::model::config::effective::STRICT_PLACEHOLDER;
+
 /// The parsed value of `synchronous_standby_names`.
 ///
 /// Source: patroni/postgresql/sync.py, `_SSN`, 3.0.0 to 4.1.5.
@@ -109,9 +112,14 @@ impl StandbyNames {
         Ok(Self { kind, num, members: names.into_iter().collect(), has_star })
     }
 
-    /// The names; none if any standby is accepted.
+    /// The names of standbys; none if any standby is accepted, or if the value is the placeholder of strict mode.
     pub fn listed(&self) -> CaseInsensitiveSet {
-        if self.has_star { CaseInsensitiveSet::default() } else { self.members.clone() }
+        if self.has_star || self.is_placeholder() { CaseInsensitiveSet::default() } else { self.members.clone() }
+    }
+
+    /// Whether the only name is [`STRICT_PLACEHOLDER`], so that no standby can acknowledge a commit.
+    pub fn is_placeholder(&self) -> bool {
+        self.members.len() == 1 && self.members.contains(STRICT_PLACEHOLDER)
     }
 }
 
@@ -133,7 +141,7 @@ impl UnparsableNames {
 /// `names`: the chosen ones, or `*` alone. `num`: how many of them a commit is to wait for, in quorum mode.
 /// `is_quorum`: whether `synchronous_mode` is `quorum`, which counts here whatever PostgreSQL can do.
 ///
-/// Source: patroni/postgresql/sync.py, `SyncHandler.set_synchronous_standby_names`, 3.0.0 to 4.1.5; before,
+/// Source: patroni/postgresql/sync.py, `SyncHandler.set_synchronous_standby_names`, 3.0.0 to 5.0.0; before,
 /// patroni/postgresql/config.py, `ConfigHandler.set_synchronous_standby`.
 pub fn value_of(
     behaviours: Behaviours,
@@ -143,13 +151,13 @@ pub fn value_of(
     num: Option<i128>,
 ) -> Option<String> {
     let supports_multiple_sync = FIRST_WITH_MULTIPLE_SYNC <= postgres_version;
-    let is_star = is_star(behaviours, names, num);
+    let names_nobody = names_nobody(behaviours, names, num);
     let mut names = names.to_vec();
     if behaviours.has(Behaviour::QuorumCommit) {
         names.sort_unstable();
     }
-    let quoted: Vec<String> = match is_star {
-        true => vec!["*".to_owned()],
+    let quoted: Vec<String> = match names_nobody {
+        true => vec![strict_name(behaviours).to_owned()],
         false => names.iter().map(|name| quote(behaviours, name)).collect(),
     };
     let is_list = supports_multiple_sync && 1 < quoted.len();
@@ -163,8 +171,13 @@ pub fn value_of(
     Some(format!("{prefix}{} ({text})", num.map_or_else(|| "None".to_owned(), |num| num.to_string())))
 }
 
-/// Whether the value is `*`: the mode is strict and there is no standby to name.
-pub fn is_star(behaviours: Behaviours, names: &[String], num: Option<i128>) -> bool {
+/// What stands in `synchronous_standby_names` when the mode is strict and there is no standby to name.
+pub fn strict_name(behaviours: Behaviours) -> &'static str {
+    if behaviours.has(Behaviour::StrictModeKeepsStandbys) { STRICT_PLACEHOLDER } else { "*" }
+}
+
+/// Whether the value is the [`strict_name`].
+pub fn names_nobody(behaviours: Behaviours, names: &[String], num: Option<i128>) -> bool {
     match behaviours.has(Behaviour::SyncNamesIgnoreCase) {
         true => names.iter().any(|name| name == "*") || num.is_some_and(|num| 1 <= num) && names.is_empty(),
         false => matches!(names, [name] if name == "*"),

@@ -2,9 +2,11 @@
 
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::decision::quorum_state::{QuorumState, Transition, TransitionKind};
-use crate::decision::standby_names::{FIRST_WITH_MULTIPLE_SYNC, is_star, value_of};
+use crate::decision::standby_names::{FIRST_WITH_MULTIPLE_SYNC, SyncKind, names_nobody, value_of};
+use crate::decision::sync_sites::SitePolicy;
 use crate::decision::sync_standbys::{CurrentState, Replica, Replication, SyncHandler};
 use crate::decision::sync_step::SyncStep;
+use crate::decision::sync_strict::StrictWait;
 use crate::decision::view::View;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Raised, SyncKey, SyncState};
@@ -48,9 +50,18 @@ impl SyncReplicationDecision<'_> {
 /// before. The rows of `pg_stat_replication` stay as they are while it waits, so what it does later in the same loop holds
 /// as long as no standby changes its state.
 ///
-/// Source: patroni/ha.py, `Ha.process_sync_replication`, 2.0.0 to 4.1.5.
+/// Source: patroni/ha.py, `Ha.process_sync_replication`, 2.0.0 to 5.0.0.
 pub fn process_sync_replication<'a>(view: &View<'a>, replication: &'a Replication) -> SyncReplicationDecision<'a> {
-    continue_sync_replication(view, replication, &mut SyncHandler::default())
+    continue_sync_replication(view, replication, &mut SyncHandler::default(), Extent::WholeLoop)
+}
+
+/// How much of a loop is decided at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Extent {
+    /// All of it, as if no standby changed while the leader waits.
+    WholeLoop,
+    /// Up to the first wait, after which the caller asks again with what has changed.
+    UntilWait,
 }
 
 /// The same in a process that has looked before, and keeps `handler` in mind.
@@ -58,11 +69,13 @@ pub fn continue_sync_replication<'a>(
     view: &View<'a>,
     replication: &'a Replication,
     handler: &mut SyncHandler,
+    extent: Extent,
 ) -> SyncReplicationDecision<'a> {
     let mut leader = Leader {
         view: *view,
         replication,
         handler: std::mem::take(handler),
+        extent,
         setting: replication.synchronous_standby_names.clone(),
         clock: view.now,
         steps: Vec::new(),
@@ -70,7 +83,8 @@ pub fn continue_sync_replication<'a>(
     };
     let has_multiple_sync = FIRST_WITH_MULTIPLE_SYNC <= replication.postgres_version;
     let outcome = if view.config.quorum_commit_mode && has_multiple_sync {
-        if view.local.primary { leader.process_quorum_replication() } else { Ok(()) }
+        let is_due = view.local.primary || view.has(Behaviour::QuorumIsKeptFromPromotion);
+        if is_due { leader.process_quorum_replication() } else { Ok(()) }
     } else if view.config.synchronous_mode {
         match view.has(Behaviour::SyncNamesIgnoreCase) {
             true => leader.process_multisync_replication(),
@@ -89,6 +103,7 @@ struct Leader<'a> {
     view: View<'a>,
     replication: &'a Replication,
     handler: SyncHandler,
+    extent: Extent,
     /// `synchronous_standby_names` now.
     setting: String,
     /// The time, in seconds since 1970.
@@ -100,7 +115,7 @@ struct Leader<'a> {
 impl<'a> Leader<'a> {
     /// Synchronous standbys by priority.
     ///
-    /// Source: patroni/ha.py, `Ha._process_multisync_replication`, 4.0.0 to 4.1.5; `Ha.process_sync_replication`, 3.0.3 to
+    /// Source: patroni/ha.py, `Ha._process_multisync_replication`, 4.0.0 to 5.0.0; `Ha.process_sync_replication`, 3.0.3 to
     /// 3.3.11.
     fn process_multisync_replication(&mut self) -> Result<(), Raised> {
         let mut sync = match self.view.has(Behaviour::SyncIsEnabledFirst) {
@@ -111,7 +126,7 @@ impl<'a> Leader<'a> {
             // Names of an odd type raise before the standbys are looked at.
             let _names = sync.try_voters()?;
         }
-        let state = self.current_state()?;
+        let state = self.current_state(&self.view.cluster.sync)?;
         let picked: CaseInsensitiveSet = state.active.iter().collect();
         let mut confirmed = self.confirmed(&state);
         let mut voters: CaseInsensitiveSet = sync.try_voters()?.collect();
@@ -119,7 +134,7 @@ impl<'a> Leader<'a> {
         if self.view.has(Behaviour::SyncLeaderIsCompared) && leader != self.view.name {
             let (named, leader) = (leader.to_owned(), self.view.name.to_owned());
             self.steps.push(SyncStep::LeaderInconsistent { named, leader });
-            self.write(&[]);
+            sync = self.write(&[]);
             voters = CaseInsensitiveSet::default();
         }
         if self.view.has(Behaviour::SyncStandbysAreCompared) && picked == voters && voters != confirmed {
@@ -127,21 +142,29 @@ impl<'a> Leader<'a> {
             sync = self.write(&list(&confirmed));
             voters = sync.voters().collect();
         }
+        if self.handle_strict_mode(&sync, &state) {
+            return Ok(());
+        }
         let is_set = !self.view.has(Behaviour::StandbyNamesAreCompared)
             || picked == state.sync && state.numsync == picked.len() as i128;
         if picked == voters && is_set {
+            if state.kind != SyncKind::Priority && self.view.has(Behaviour::SyncMethodIsCorrected) {
+                self.set_names(&list(&picked), None);
+            }
             return Ok(());
         }
         let in_both = voters.intersection(&confirmed);
         if in_both != voters {
             self.steps.push(SyncStep::Narrows { from: list(&voters), to: list(&in_both) });
-            self.write(&list(&in_both));
+            sync = self.write(&list(&in_both));
         }
         let assigned: CaseInsensitiveSet = self.assign(list(&picked)).iter().collect();
         let is_star = assigned.len() == 1 && assigned.contains("*");
         if !assigned.is_empty() && !is_star && confirmed != assigned {
-            self.wait(2);
-            let state = self.current_state()?;
+            if !self.wait(2) {
+                return Ok(());
+            }
+            let state = self.current_state(&sync)?;
             confirmed = self.confirmed(&state);
         }
         if !confirmed.is_empty() && confirmed != in_both {
@@ -169,7 +192,7 @@ impl<'a> Leader<'a> {
             true => Vec::new(),
             false => sync.try_voters()?.map(str::to_owned).collect(),
         };
-        let state = self.current_state()?;
+        let state = self.current_state(sync)?;
         let mut confirmed = state.confirmed;
         if is_same(&state.active, &listed) {
             return Ok(());
@@ -185,8 +208,10 @@ impl<'a> Leader<'a> {
         }
         let names = self.assign(state.active);
         if names.first().is_some_and(|first| first != "*") && confirmed.is_empty() {
-            self.wait(2);
-            confirmed = self.current_state()?.confirmed;
+            if !self.wait(2) {
+                return Ok(());
+            }
+            confirmed = self.current_state(sync)?.confirmed;
         }
         if confirmed.is_empty() || is_same(&confirmed, &in_both) {
             return Ok(());
@@ -203,15 +228,18 @@ impl<'a> Leader<'a> {
 
     /// Any of the synchronous standbys may acknowledge a commit.
     ///
-    /// Source: patroni/ha.py, `Ha._process_quorum_replication`, 4.0.0 to 4.1.5.
+    /// Source: patroni/ha.py, `Ha._process_quorum_replication`, 4.0.0 to 5.0.0.
     fn process_quorum_replication(&mut self) -> Result<(), Raised> {
         let start = self.clock;
         let loop_wait = self.view.config.loop_wait_seconds as f64;
         let mut sync = self.maybe_enable_synchronous_mode();
         let mut leader = sync.leader().unwrap_or_default().to_owned();
         for _ in 0..MAXIMUM_LOOKS {
-            let state = self.current_state()?;
+            let state = self.current_state(&sync)?;
             let voters = sync.try_voters()?.collect();
+            if leader == self.view.name && self.handle_strict_mode(&sync, &state) {
+                return Ok(());
+            }
             // A leader of an odd type is not this one, and raises as it becomes a voter.
             sync.try_leader_matches(self.view.name)?;
             let resolution = QuorumState {
@@ -220,10 +248,11 @@ impl<'a> Leader<'a> {
                 voters,
                 numsync: state.numsync,
                 numsync_confirmed: state.confirmed.len() as i128,
-                sync: state.sync,
+                sync: state.sync.clone(),
                 active: state.active.into_iter().collect(),
                 sync_wanted: self.view.config.synchronous_node_count,
                 leader_wanted: self.view.name.to_owned(),
+                is_catching_up: state.is_catching_up,
             }
             .resolve(self.view.behaviours);
             if let Some(warning) = &resolution.warning {
@@ -232,6 +261,8 @@ impl<'a> Leader<'a> {
             let transitions = resolution.transitions.map_err(|error| Raised::new(error.class(), error.to_string()))?;
             let writes = transitions.iter().any(|transition| transition.kind != TransitionKind::Restart);
             let restarts = transitions.last().is_some_and(|transition| transition.kind == TransitionKind::Restart);
+            let sets_names = transitions.iter().any(|transition| transition.kind == TransitionKind::Sync);
+            let leaves_names = !sets_names && (restarts || transitions.is_empty());
             for transition in transitions {
                 if loop_wait <= self.clock - start {
                     return Ok(());
@@ -241,18 +272,68 @@ impl<'a> Leader<'a> {
                 }
                 leader = transition.leader;
             }
-            // As long as the standbys stay as they are, looking again finds the same.
-            if !restarts || !writes || loop_wait <= self.clock - start + 1.0 {
+            if leaves_names && state.kind != SyncKind::Quorum && self.view.has(Behaviour::SyncMethodIsCorrected) {
+                self.set_names(&list(&state.sync), Some(state.numsync));
+            }
+            // As long as the standbys stay as they are, looking again finds the same, unless an admission is under way.
+            let can_differ = writes || self.view.has(Behaviour::StandbysAreAdmitted);
+            if !restarts || !can_differ || loop_wait <= self.clock - start + 1.0 || !self.wait(1) {
                 return Ok(());
             }
-            self.wait(1);
         }
         Ok(())
     }
 
+    /// Keeps commits waiting if the mode is strict and no standby is eligible. Returns whether that is so.
+    ///
+    /// Source: patroni/ha.py, `Ha._handle_synchronous_strict_mode`, 5.0.0.
+    fn handle_strict_mode(&mut self, sync: &SyncState, state: &CurrentState<'a>) -> bool {
+        if !self.view.has(Behaviour::StrictModeKeepsStandbys) {
+            return false;
+        }
+        let waits = self.view.config.synchronous_mode_strict && state.active.is_empty();
+        let has_warned = std::mem::replace(&mut self.handler.has_warned_of_strict_mode, waits);
+        if waits {
+            let warning = self.wait_for_former_standbys(sync, state);
+            self.steps.extend((!has_warned).then_some(warning));
+        } else if state.active.is_empty() && sync.voters().next().is_none() {
+            // Strict mode may have left a value that nothing else removes.
+            let is_set = !state.sync.is_empty() || state.numsync != 0;
+            if is_set {
+                self.set_names(&[], None);
+            }
+        }
+        waits
+    }
+
+    /// Carries out the [`StrictWait`], and returns the warning that goes with it.
+    fn wait_for_former_standbys(&mut self, sync: &SyncState, state: &CurrentState<'a>) -> SyncStep {
+        let has_multiple_sync = FIRST_WITH_MULTIPLE_SYNC <= self.replication.postgres_version;
+        let counts_quorum = self.view.quorum_commit_mode_is_active() && has_multiple_sync;
+        let kind = if counts_quorum { SyncKind::Quorum } else { SyncKind::Priority };
+        let StrictWait { standbys, num, misplaced } = StrictWait::of(&self.view, sync, counts_quorum);
+        let is_for_sites = !misplaced.is_empty();
+        if is_for_sites {
+            self.write(&list(&standbys));
+            let removed = sync.voters().collect::<CaseInsensitiveSet>().difference(&standbys);
+            let mode = SitePolicy::of(&self.view).mode();
+            self.steps.push(SyncStep::MisplacedRemoved {
+                misplaced: sorted(&misplaced),
+                mode,
+                removed: sorted(&removed),
+            });
+        }
+        let is_set = !is_for_sites && standbys == state.sync && num == state.numsync && kind == state.kind;
+        if !is_set {
+            self.set_names(&list(&standbys), Some(num));
+        }
+        let kept_names = (is_set && !standbys.is_empty()).then(|| self.setting.clone());
+        SyncStep::StrictModeWaits { is_for_sites, kept_names }
+    }
+
     /// Makes a transition; what is in `/sync` after it, if it changes that.
     fn carry_out(&mut self, transition: &Transition) -> Option<SyncState> {
-        let names: Vec<String> = transition.names.sorted().into_iter().map(str::to_owned).collect();
+        let names = sorted(&transition.names);
         match transition.kind {
             TransitionKind::Restart => None,
             TransitionKind::Quorum => {
@@ -262,7 +343,8 @@ impl<'a> Leader<'a> {
             }
             TransitionKind::Sync => {
                 let available = transition.num;
-                let minimum = i128::from(self.view.config.synchronous_mode_strict);
+                let adds_minimum = !self.view.has(Behaviour::StrictModeKeepsStandbys);
+                let minimum = i128::from(self.view.config.synchronous_mode_strict && adds_minimum);
                 self.steps.push(SyncStep::SetsReplication { num: available, names: names.clone() });
                 if available < minimum {
                     self.steps.push(SyncStep::CommitsDelayed { available, minimum });
@@ -299,8 +381,9 @@ impl<'a> Leader<'a> {
         sync
     }
 
-    fn current_state(&mut self) -> Result<CurrentState<'a>, Raised> {
-        let state = self.handler.current_state(&self.view, self.replication, &self.setting, &mut self.steps)?;
+    /// Looks at the standbys. `sync` is `/sync` with what this loop has written.
+    fn current_state(&mut self, sync: &SyncState) -> Result<CurrentState<'a>, Raised> {
+        let state = self.handler.current_state(&self.view, sync, self.replication, &self.setting, &mut self.steps)?;
         self.replicas.get_or_insert_with(|| state.replicas.clone());
         Ok(state)
     }
@@ -316,12 +399,19 @@ impl<'a> Leader<'a> {
         picked
     }
 
-    /// Source: patroni/postgresql/sync.py, `SyncHandler.set_synchronous_standby_names`, 4.1.5.
+    /// Source: patroni/postgresql/sync.py, `SyncHandler.set_synchronous_standby_names`, 5.0.0.
     fn set_names(&mut self, names: &[String], num: Option<i128>) {
         let (behaviours, is_quorum) = (self.view.behaviours, self.view.config.quorum_commit_mode);
         let value = value_of(behaviours, self.replication.postgres_version, is_quorum, names, num);
+        let names_nobody = names_nobody(behaviours, names, num);
+        if !names_nobody && behaviours.has(Behaviour::StandbysAreAdmitted) {
+            self.handler.request(names);
+        }
+        if behaviours.has(Behaviour::StandbyNamesAreLogged) {
+            self.steps.extend(value.clone().map(SyncStep::AssignsNames));
+        }
         let is_changed = self.set_value(value);
-        if is_changed && self.view.local.primary && !is_star(behaviours, names, num) {
+        if is_changed && self.view.local.primary && !names_nobody {
             self.clock += 0.1;
             if 0 < self.view.local.timeline.unwrap_or(0) {
                 self.handler.handle_change(&self.view, &self.setting, &mut self.steps);
@@ -340,9 +430,11 @@ impl<'a> Leader<'a> {
         true
     }
 
-    fn wait(&mut self, seconds: u32) {
+    /// Returns whether what comes after the wait is decided too.
+    fn wait(&mut self, seconds: u32) -> bool {
         self.clock += f64::from(seconds);
         self.steps.push(SyncStep::Waits { seconds });
+        self.extent == Extent::WholeLoop
     }
 
     fn write(&mut self, standbys: &[String]) -> SyncState {
@@ -363,6 +455,10 @@ impl<'a> Leader<'a> {
 
 fn list(names: &CaseInsensitiveSet) -> Vec<String> {
     names.iter().map(str::to_owned).collect()
+}
+
+fn sorted(names: &CaseInsensitiveSet) -> Vec<String> {
+    names.sorted().into_iter().map(str::to_owned).collect()
 }
 
 /// Whether two lists hold the same names, letter by letter.
@@ -435,6 +531,7 @@ mod tests {
             let fields: Vec<&str> = row.split_whitespace().collect();
             let lsn = fields[2].parse().ok();
             ReplicaRow {
+                connection: 0,
                 application_name: fields[0].to_owned(),
                 state: fields.get(3).copied().unwrap_or("streaming").to_owned(),
                 sync_state: fields[1].to_owned(),
@@ -494,7 +591,7 @@ mod tests {
     fn logged(version: &str, world: &World) -> Vec<String> {
         with_view(version, world, |view, replication| {
             let decision = process_sync_replication(view, replication);
-            decision.steps.iter().filter_map(SyncStep::log).map(|(_, text)| text).collect()
+            decision.steps.iter().filter_map(|step| step.log(view.behaviours)).map(|(_, text)| text).collect()
         })
     }
 

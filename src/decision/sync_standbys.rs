@@ -4,11 +4,15 @@ use std::collections::HashMap;
 
 use crate::decision::case_insensitive_set::CaseInsensitiveSet;
 use crate::decision::replica_list::{Candidate, replica_list};
-use crate::decision::standby_names::{FIRST_WITH_MULTIPLE_SYNC, FIRST_WITH_QUORUM_COMMIT, StandbyNames};
+use crate::decision::standby_names::{
+    FIRST_WITH_MULTIPLE_SYNC, FIRST_WITH_QUORUM_COMMIT, STRICT_PLACEHOLDER, StandbyNames, SyncKind,
+};
+use crate::decision::sync_admission::{Admission, Look};
+use crate::decision::sync_sites::{SiteFit, SitePolicy, SitedStandby};
 use crate::decision::sync_step::SyncStep;
 use crate::decision::view::View;
 use crate::model::behaviour::Behaviour;
-use crate::model::cluster::Raised;
+use crate::model::cluster::{Raised, SyncState};
 use crate::parse::python::lower;
 
 pub use crate::decision::replica_list::{Choice, Replica, ReplicaRow};
@@ -30,12 +34,16 @@ pub struct Replication {
 
 /// The state of synchronous replication, and the standbys that it ought to have.
 ///
-/// Source: patroni/postgresql/sync.py, `_SyncState`, 4.1.5.
+/// Source: patroni/postgresql/sync.py, `_SyncState`, 5.0.0.
 #[derive(Clone, Debug)]
 pub struct CurrentState<'a> {
+    /// Which of the standbys in `synchronous_standby_names` a commit waits for.
+    pub kind: SyncKind,
+    /// Whether the standbys still have to catch up with a stricter `synchronous_standby_names`, in quorum mode.
+    pub is_catching_up: bool,
     /// How many standbys a commit waits for by `synchronous_standby_names`.
     pub numsync: i128,
-    /// Who is in `synchronous_standby_names`; none if it holds `*`.
+    /// Who is in `synchronous_standby_names`. `*` is nobody, or the placeholder in releases that replace it by that.
     pub sync: CaseInsensitiveSet,
     /// Who is synchronous and known to have all that was committed, in the order of preference.
     pub confirmed: Vec<String>,
@@ -52,35 +60,46 @@ pub struct CurrentState<'a> {
 /// The tags of a member are such that Patroni raises, and in every loop.
 pub fn current_state<'a>(view: &View<'a>, replication: &'a Replication) -> Result<CurrentState<'a>, Raised> {
     let mut handler = SyncHandler::default();
-    handler.current_state(view, replication, &replication.synchronous_standby_names, &mut Vec::new())
+    handler.current_state(
+        view,
+        &view.cluster.sync,
+        replication,
+        &replication.synchronous_standby_names,
+        &mut Vec::new(),
+    )
 }
 
 /// What the leader's process keeps in mind between two looks.
 ///
-/// Source: patroni/postgresql/sync.py, `SyncHandler`, 3.0.0 to 4.1.5; before, it kept nothing.
+/// Source: patroni/postgresql/sync.py, `SyncHandler`, 3.0.0 to 5.0.0; before, it kept nothing.
 #[derive(Clone, Debug, Default)]
 pub struct SyncHandler {
-    /// `synchronous_standby_names` when it last looked.
-    text: String,
+    /// `synchronous_standby_names` when it last looked; `None` before its first look.
+    text: Option<String>,
     names: StandbyNames,
     /// The leader's position when it first saw these names: who has not come that far may lack commits.
     primary_flush_lsn: i128,
     /// Who has come that far.
     ready: CaseInsensitiveSet,
+    /// What takes the place of `ready` in releases that admit each connection.
+    admission: Admission,
+    /// It has warned that strict mode has no standby, and has not found one since.
+    pub(super) has_warned_of_strict_mode: bool,
 }
 
 impl SyncHandler {
-    /// Who is synchronous and who is to be. `setting`: `synchronous_standby_names` now.
+    /// Who is synchronous and who is to be. `sync` and `setting`: `/sync` and `synchronous_standby_names` now.
     ///
     /// # Errors
     ///
     /// The tags of a member or the names in `/sync` are such that Patroni raises, and in every loop.
     ///
-    /// Source: patroni/postgresql/sync.py, `SyncHandler.current_state`, 3.0.0 to 4.1.5; before, patroni/postgresql/
+    /// Source: patroni/postgresql/sync.py, `SyncHandler.current_state`, 3.0.0 to 5.0.0; before, patroni/postgresql/
     /// __init__.py, `Postgresql.pick_synchronous_standby`.
     pub fn current_state<'a>(
         &mut self,
         view: &View<'a>,
+        sync: &SyncState,
         replication: &'a Replication,
         setting: &str,
         steps: &mut Vec<SyncStep>,
@@ -90,22 +109,44 @@ impl SyncHandler {
             true => (setting, &replication.rows[..]),
             false => ("", &[][..]),
         };
+        let admits = view.has(Behaviour::StandbysAreAdmitted);
+        if admits && sync.try_voters()?.next().is_none() && self.text.is_none() {
+            self.admission.begin_first();
+        }
         self.handle_change(view, setting, steps);
+        let postgres_version = replication.postgres_version;
         let (mut replicas, mut candidates) = replica_list(view, rows, &replication.synchronous_commit)?;
-        for candidate in &candidates {
-            self.mark_ready(view, replication.postgres_version, candidate)?;
+        if !admits {
+            candidates.iter().try_for_each(|candidate| self.mark_ready(view, postgres_version, candidate))?;
         }
         if view.has(Behaviour::NofailoverComesLast) {
             candidates.sort_by_key(Candidate::nofailover);
         }
-        let mut selection = Selection::new(view, replication.postgres_version, &candidates)?;
-        for candidate in &candidates {
-            let is_ready = !view.has(Behaviour::SyncStandbysAreConfirmed) || self.ready.contains(candidate.name);
+        let (names, names_lsn) = (&self.names, self.primary_flush_lsn);
+        let look = Look { view, sync, names, names_lsn, postgres_version, candidates: &candidates };
+        if admits {
+            self.admission.admit(&look, steps);
+        }
+        let mut selection = Selection::new(view, postgres_version, &candidates)?;
+        for candidate in selection.shortlist(&candidates, &mut replicas)? {
+            let is_ready = match admits {
+                true => self.admission.has_admitted(candidate.name),
+                false => !view.has(Behaviour::SyncStandbysAreConfirmed) || self.ready.contains(candidate.name),
+            };
             replicas[candidate.index].choice = selection.consider(candidate, is_ready)?;
         }
+        if admits {
+            self.admission.conclude(&look, !selection.confirmed.list.is_empty());
+        }
+        let replaces_star = view.has(Behaviour::StrictModeKeepsStandbys);
         Ok(CurrentState {
-            numsync: self.names.num,
-            sync: self.names.listed(),
+            kind: names.kind,
+            is_catching_up: self.admission.is_catching_up(),
+            numsync: names.num,
+            sync: match names.has_star {
+                true => replaces_star.then_some(STRICT_PLACEHOLDER).into_iter().collect(),
+                false => names.members.clone(),
+            },
             confirmed: selection.confirmed.list,
             active: selection.active.list,
             replicas,
@@ -118,23 +159,49 @@ impl SyncHandler {
     }
 
     /// Takes everybody in this value of `synchronous_standby_names` for confirmed.
-    pub(super) fn confirm(&mut self, setting: &str) {
-        (self.text, self.names) = (setting.to_owned(), StandbyNames::parse(setting).unwrap_or_default());
+    pub(super) fn confirm(&mut self, setting: &str, is_quorum: bool) {
+        (self.text, self.names) = (Some(setting.to_owned()), StandbyNames::parse(setting).unwrap_or_default());
         self.ready = self.names.listed();
+        if self.names.is_placeholder() {
+            self.names.members = CaseInsensitiveSet::default();
+        }
+        self.admission = Admission::of_steady(&self.ready, is_quorum);
+    }
+
+    /// Forgets what it knew as a primary.
+    ///
+    /// Source: patroni/postgresql/sync.py, `SyncHandler.reset_state`, 5.0.0.
+    pub(super) fn reset(&mut self) {
+        let (admission, has_warned_of_strict_mode) = (self.admission.after_demotion(), self.has_warned_of_strict_mode);
+        *self = Self { admission, has_warned_of_strict_mode, ..Self::default() };
+    }
+
+    /// The leader is about to put these standbys into `synchronous_standby_names`.
+    pub(super) fn request(&mut self, names: &[String]) {
+        self.admission.request(&names.iter().collect());
     }
 
     /// `SyncHandler._handle_synchronous_standby_names_change`
     pub(super) fn handle_change(&mut self, view: &View<'_>, setting: &str, steps: &mut Vec<SyncStep>) {
-        if !view.has(Behaviour::SyncStandbysAreConfirmed) || self.text == setting {
+        if !view.has(Behaviour::SyncStandbysAreConfirmed) || self.text.as_deref() == Some(setting) {
             return;
         }
-        setting.clone_into(&mut self.text);
-        self.names = StandbyNames::parse(setting).unwrap_or_else(|error| {
+        let has_looked = self.text.replace(setting.to_owned()).is_some();
+        let mut names = StandbyNames::parse(setting).unwrap_or_else(|error| {
             steps.push(SyncStep::Unparsable(error.text(view.behaviours)));
             StandbyNames::default()
         });
-        self.ready = self.names.members.intersection(&self.ready);
-        self.primary_flush_lsn = view.local.lsn;
+        if view.has(Behaviour::StrictModeKeepsStandbys) && names.is_placeholder() {
+            names.members = CaseInsensitiveSet::default();
+        }
+        if view.has(Behaviour::StandbysAreAdmitted) {
+            if setting.is_empty() {
+                self.admission.notice_empty_setting();
+            }
+            self.admission.notice_change(has_looked.then_some(&self.names), &names, view.config.quorum_commit_mode);
+        }
+        self.ready = names.members.intersection(&self.ready);
+        (self.names, self.primary_flush_lsn) = (names, view.local.lsn);
     }
 
     /// `SyncHandler._process_replica_readiness`
@@ -142,7 +209,7 @@ impl SyncHandler {
         if self.ready.contains(candidate.name) || !self.names.members.contains(candidate.name) {
             return Ok(());
         }
-        let has_caught_up = candidate.lsn.is_some_and(|lsn| self.primary_flush_lsn <= lsn);
+        let has_caught_up = candidate.has_reached(self.primary_flush_lsn);
         let is_ready = if view.config.quorum_commit_mode {
             let is_sync = match candidate.sync_state {
                 "quorum" => true,
@@ -182,6 +249,34 @@ impl<'a> Selection<'a> {
             confirmed: Names::default(),
             is_complete: false,
         })
+    }
+
+    /// The candidates that `synchronous_cross_site` leaves, in its order. The others get their reason in `replicas`.
+    fn shortlist<'c>(
+        &self,
+        candidates: &'c [Candidate<'a>],
+        replicas: &mut [Replica<'a>],
+    ) -> Result<Vec<&'c Candidate<'a>>, Raised> {
+        if !self.view.has(Behaviour::CrossSiteSync) {
+            return Ok(candidates.iter().collect());
+        }
+        let policy = SitePolicy::of(&self.view);
+        let mut current = Vec::new();
+        for candidate in candidates {
+            let lagging = self.lag_limit.exceeded_by(candidate.lsn)?;
+            if lagging.is_none() {
+                current.push(candidate);
+            }
+            // A candidate on the shortlist gets its choice later.
+            replicas[candidate.index].choice = match (policy.fit(candidate.site), lagging) {
+                (SiteFit::Excluded, _) if candidate.site.is_none_or(str::is_empty) => Choice::NoSite(policy.mode()),
+                (SiteFit::Excluded, _) => Choice::WrongSite(policy.mode()),
+                (_, lagging) => lagging.unwrap_or(Choice::OtherSitePreferred(policy.mode())),
+            };
+        }
+        let sited: Vec<SitedStandby<'_>> =
+            current.iter().map(|it| SitedStandby { site: it.site, nofailover: it.nofailover() }).collect();
+        Ok(policy.shortlist(&sited, self.wanted).into_iter().map(|place| current[place]).collect())
     }
 
     /// What comes of a candidate. `is_ready`: it is known to have all that was committed before it was to be synchronous.

@@ -1,7 +1,9 @@
 //! The steps of synchronous replication: what the leader writes, in order, and the log lines that go with it.
 
 use crate::decision::step::Level;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::SyncKey;
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::parse::python;
 
 /// One thing that the leader does or logs while it maintains synchronous replication.
@@ -49,6 +51,26 @@ pub enum SyncStep {
     NoStandbys,
     /// These are to become synchronous.
     Assigns(Vec<String>),
+    /// `synchronous_standby_names` is to have this value.
+    AssignsNames(String),
+    /// Commits are known to wait for the standbys in `synchronous_standby_names`.
+    CheckpointerVerified,
+    /// Strict mode has removed voters from `/sync` because of their sites.
+    MisplacedRemoved {
+        /// The voters in the wrong site.
+        misplaced: Vec<String>,
+        /// `synchronous_cross_site`
+        mode: CrossSiteMode,
+        /// All that left `/sync`.
+        removed: Vec<String>,
+    },
+    /// Strict mode has no eligible standby, so commits begin to wait.
+    StrictModeWaits {
+        /// Whether voters were removed because of their sites.
+        is_for_sites: bool,
+        /// The value of `synchronous_standby_names`, if it stays and names standbys.
+        kept_names: Option<String>,
+    },
     /// These are synchronous and go into `/sync`.
     Assigned(Vec<String>),
     /// `/sync` names another leader now, so this one writes nothing.
@@ -84,8 +106,9 @@ impl SyncStep {
     /// The line that Patroni writes at this step, without time and prefix; `None` if it is silent.
     ///
     /// The names in a line are in the order of the names here, where Patroni's own differs from run to run.
-    pub fn log(&self) -> Option<(Level, String)> {
+    pub fn log(&self, behaviours: Behaviours) -> Option<(Level, String)> {
         use Level::{Info, Warning};
+        let logs_names = behaviours.has(Behaviour::StandbyNamesAreLogged);
         Some(match self {
             Self::WritesKey(_) | Self::RemovesKey | Self::SetsNames(_) | Self::Waits { .. } => return None,
             Self::Unparsable(text) | Self::QuorumBroken(text) => (Warning, text.clone()),
@@ -108,16 +131,34 @@ impl SyncStep {
                 ),
             ),
             Self::Narrows { from, to } => {
-                (Info, format!("Updating synchronous privilege temporarily from {} to {}", list(from), list(to)))
+                let what = if logs_names { "/sync key" } else { "synchronous privilege" };
+                (Info, format!("Updating {what} temporarily from {} to {}", list(from), list(to)))
+            }
+            Self::Assigns(_) | Self::SetsReplication { .. } | Self::CommitsDelayed { .. } if logs_names => return None,
+            Self::AssignsNames(value) => (Info, format!("Assigning synchronous_standby_names to {value}")),
+            Self::CheckpointerVerified => {
+                (Info, "Checkpointer processed a non-empty synchronous_standby_names".to_owned())
+            }
+            Self::MisplacedRemoved { misplaced, mode, removed } => (
+                Warning,
+                format!(
+                    "Synchronous standbys {} don't satisfy synchronous_cross_site={}, removed {} from /sync",
+                    list(misplaced),
+                    mode.name(),
+                    list(removed)
+                ),
+            ),
+            Self::StrictModeWaits { is_for_sites, kept_names } => {
+                (Warning, strict_mode_warning(*is_for_sites, kept_names.as_deref()))
             }
             Self::NoStandbys => (Warning, "No standbys available!".to_owned()),
             Self::Assigns(names) => (Info, format!("Assigning synchronous standby status to {}", list(names))),
             Self::Assigned(names) => (Info, format!("Synchronous standby status assigned to {}", list(names))),
             Self::UpdatedBySomeoneElse => (Info, "Synchronous replication key updated by someone else".to_owned()),
-            Self::SetsQuorum { leader, quorum, voters } => (
-                Info,
-                format!("Setting leader to {leader}, quorum to {quorum} of {} ({})", voters.len(), voters.join(", ")),
-            ),
+            Self::SetsQuorum { leader, quorum, voters } => {
+                let count = if logs_names { String::new() } else { format!("{} ", voters.len()) };
+                (Info, format!("Setting leader to {leader}, quorum to {quorum} of {count}({})", voters.join(", ")))
+            }
             Self::SetsReplication { num, names } => {
                 (Info, format!("Setting synchronous replication to {num} of {} ({})", names.len(), names.join(", ")))
             }
@@ -131,6 +172,16 @@ impl SyncStep {
             ),
         })
     }
+}
+
+fn strict_mode_warning(is_for_sites: bool, kept_names: Option<&str>) -> String {
+    let sites = if is_for_sites { "that satisfy current synchronous_cross_site configuration " } else { "" };
+    let kept = kept_names.map(|names| format!("Continue using old value of synchronous_standby_names=\"{names}\". "));
+    format!(
+        "No active replication connections from Patroni members {sites}and synchronous_mode_strict is requested. \
+         {}Commits will be delayed.",
+        kept.unwrap_or_default()
+    )
 }
 
 /// As Python prints a list.

@@ -71,7 +71,7 @@ proptest! {
         let mut now = state;
         for run in &settlement.runs {
             check_run(&now, run)?;
-            now = QuorumState { numsync_confirmed: caught_up(&run.end), ..run.end.clone() };
+            now = now.next_after(run, behaviours);
         }
         let again = settlement.end.resolve(behaviours);
         prop_assert_eq!(again.transitions == Ok(Vec::new()), settlement.is_settled, "{:?}", again);
@@ -108,6 +108,7 @@ proptest! {
             active: none(),
             sync_wanted: 1,
             leader_wanted: "L".to_owned(),
+            is_catching_up: false,
         };
         for (active, sync_wanted, confirmed_percent, cut) in steps {
             state.active = active;
@@ -204,12 +205,24 @@ fn names() -> impl Strategy<Value = CaseInsensitiveSet> {
 fn any_state() -> impl Strategy<Value = QuorumState> {
     let leader = || prop::sample::select(vec!["L", "L", "L", "l", "M", "a"]);
     let numbers = (-1..7i128, -1..7i128, -1..7i128, -1..7i128);
-    (leader(), leader(), names(), names(), names(), numbers, 0..4u8).prop_map(
+    (leader(), leader(), names(), names(), names(), numbers, 0..8u8).prop_map(
         |(leader, leader_wanted, voters, sync, active, (quorum, numsync, numsync_confirmed, sync_wanted), alike)| {
             let sync = if alike & 1 == 0 { sync } else { voters.clone() };
             let active = if alike & 2 == 0 { active } else { sync.clone() };
             let (leader, leader_wanted) = (leader.to_owned(), leader_wanted.to_owned());
-            QuorumState { leader, quorum, voters, numsync, sync, numsync_confirmed, active, sync_wanted, leader_wanted }
+            let is_catching_up = alike & 4 != 0;
+            QuorumState {
+                leader,
+                quorum,
+                voters,
+                numsync,
+                sync,
+                numsync_confirmed,
+                active,
+                sync_wanted,
+                leader_wanted,
+                is_catching_up,
+            }
         },
     )
 }
@@ -236,6 +249,7 @@ fn consistent_state() -> impl Strategy<Value = QuorumState> {
                 active,
                 sync_wanted,
                 leader_wanted,
+                is_catching_up: false,
             };
             QuorumState { numsync_confirmed: caught_up(&state) * confirmed_percent / 100, ..state }
         })

@@ -73,6 +73,7 @@ fn state(state: &Value) -> QuorumState {
         active: names("active"),
         sync_wanted: number("sync_wanted"),
         leader_wanted: text("leader_wanted"),
+        is_catching_up: state["quorum_catchup_pending"].as_bool().unwrap_or_default(),
     }
 }
 

@@ -10,6 +10,7 @@ Only the first release with quorum commit, and those on both sides of a change, 
 import argparse
 import gzip
 import importlib
+import inspect
 import itertools
 import json
 import logging
@@ -85,7 +86,8 @@ def state(r):
         'leader': leader if r.random() < 0.85 else r.choice(nodes), 'quorum': quorum, 'voters': voters,
         'numsync': numsync, 'sync': sync, 'numsync_confirmed': confirmed, 'active': active,
         'sync_wanted': r.choice([-1, 0, 1, 1, 1, 2, 2, 2, 3, 3, 4, 5, 6]),
-        'leader_wanted': leader if r.random() < 0.95 else leader.swapcase()}
+        'leader_wanted': leader if r.random() < 0.95 else leader.swapcase(),
+        'quorum_catchup_pending': r.random() < 0.3}
 
 
 def load(src):
@@ -105,7 +107,13 @@ def load(src):
     handler.emit = lambda record: warnings.append(record.getMessage())
     quorum.logger.handlers = [handler]
     quorum.logger.propagate = False
-    return quorum.QuorumStateResolver, names, warnings
+    known = inspect.signature(quorum.QuorumStateResolver).parameters
+
+    def resolver(**state: object) -> object:
+        """Older releases take fewer arguments."""
+        return quorum.QuorumStateResolver(**{field: value for field, value in state.items() if field in known})
+
+    return resolver, names, warnings
 
 
 def answer(resolver, names, warnings, state):

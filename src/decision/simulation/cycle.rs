@@ -1,6 +1,6 @@
 //! The HA loop of a node: Patroni's decisions in Patroni's order, and the lines that it logs.
 //!
-//! Source: patroni/ha.py, 4.1.5; each function has the name of the one that it mirrors. What older releases decide otherwise is in the
+//! Source: patroni/ha.py, 5.0.0; each function has the name of the one that it mirrors. What older releases decide otherwise is in the
 //! decisions that are called here.
 
 use std::collections::VecDeque;
@@ -14,12 +14,13 @@ use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::{Lasting, Millis, SECOND, millis};
 use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
 use crate::decision::simulation::node::{Daemon, Errand, Link, Purpose, Task, Watchdog};
-use crate::decision::standby_names::value_of;
+use crate::decision::standby_names::strict_name;
 use crate::decision::step::{Level, Step};
-use crate::decision::sync_replication::continue_sync_replication;
+use crate::decision::sync_promotion::BeforePromotion;
+use crate::decision::sync_replication::{Extent, continue_sync_replication};
 use crate::decision::sync_step::SyncStep;
 use crate::model::behaviour::Behaviour;
-use crate::model::cluster::{Answers, FailoverKey, Raised, ScheduledAt, SyncKey};
+use crate::model::cluster::{Answers, FailoverKey, Raised, ScheduledAt};
 use crate::model::version::PatroniVersion;
 
 /// Since this release a primary that crashed is started as a primary.
@@ -51,6 +52,10 @@ impl Simulation {
         let outcome = self.act(me);
         self.note_exception(me, outcome.err());
         self.touch_member(me);
+        let node = &mut self.nodes[me];
+        if node.runs() {
+            node.process.last_lsn = Some(node.position.lsn);
+        }
     }
 
     fn note_exception(&mut self, me: usize, raised: Option<Raised>) {
@@ -69,13 +74,15 @@ impl Simulation {
             node.old_cluster = Some(Arc::clone(&reading.cluster));
         }
         node.process.leads_since.take_if(|_| leader != Some(me));
+        node.process.backs_off_since.take_if(|_| leader.is_some());
         if !Arc::ptr_eq(&node.config, &reading.config) {
             node.config = Arc::clone(&reading.config);
             node.reset_at.take_if(|_| node.config.paused);
             self.changed_at = self.now;
             let is_strict = node.config.synchronous_mode && node.config.synchronous_mode_strict;
             if is_strict && node.postgres == Postgres::Primary && node.standby_names.0.is_empty() {
-                self.set_standby_names(me, "*".to_owned());
+                let name = strict_name(node.behaviours);
+                self.set_standby_names(me, name.to_owned());
             }
         }
     }
@@ -89,12 +96,10 @@ impl Simulation {
             (None, None) => self.process_unhealthy_cluster(me)?,
             (None, Some(leader)) if leader == me => self.process_healthy_cluster(me)?,
             (None, Some(leader)) => {
-                let line = self.is_traced.then(|| {
-                    format!(
-                        "no action. I am ({}), a secondary, and following a leader ({})",
-                        node.name, self.nodes[leader].name
-                    )
-                });
+                let (name, leader) = (&self.nodes[me].name, &self.nodes[leader].name);
+                let line = self
+                    .is_traced
+                    .then(|| format!("no action. I am ({name}), a secondary, and following a leader ({leader})"));
                 self.follow(
                     me,
                     "demoting self because I do not have the lock and I was a leader",
@@ -176,7 +181,39 @@ impl Simulation {
         })
     }
 
+    /// `primary_race_backoff`: a replica waits for one loop, and then for as long as it receives WAL. Returns whether it waits.
+    fn puts_off_race(&mut self, me: usize) -> bool {
+        let has_candidate = self.request().and_then(FailoverKey::candidate).is_some();
+        let node = &mut self.nodes[me];
+        let backoff = millis(node.config.primary_race_backoff_seconds);
+        let is_exempt =
+            has_candidate || node.config.paused || node.config.standby_cluster || node.postgres == Postgres::Primary;
+        let applies = 0 < backoff && node.behaviours.has(Behaviour::RaceBackoff) && !is_exempt;
+        let Some(last_lsn) = node.process.last_lsn.filter(|_| applies) else { return false };
+        let waited = self.now - *node.process.backs_off_since.get_or_insert(self.now);
+        let left = backoff - waited;
+        let receives = matches!(node.link, Link::Streaming | Link::Hanging(_)) && last_lsn < node.position.lsn;
+        if node.loop_wait() <= waited && !(0 < left && receives) {
+            return false;
+        }
+        if 0 < left {
+            node.process.next_loop = node.process.next_loop.min(self.now + left);
+        }
+        let (name, seconds) = (node.name.clone(), (left + SECOND / 2).div_euclid(SECOND));
+        self.log(
+            me,
+            format_args!(
+                "My ({name}) wal position moved since last heart beat loop, {seconds} seconds until leader race"
+            ),
+        );
+        self.changed_at = self.now;
+        true
+    }
+
     fn process_unhealthy_cluster(&mut self, me: usize) -> Result<(), Raised> {
+        if self.puts_off_race(me) {
+            return Ok(());
+        }
         let (takes_lock, lines, drops_request) = self.decide(me, &self.answers(me), |view| {
             let decision = ha_loop::process_unhealthy_cluster(view);
             let drops_request = decision.steps.iter().any(|step| matches!(step, Step::CandidateGone(_)));
@@ -315,7 +352,7 @@ impl Simulation {
             node.process.was_primary = true;
             // Standbys get one `loop_wait` to connect to a new primary.
             let is_new = node.process.leads_since.is_some_and(|since| self.now - since <= node.loop_wait());
-            if node.config.quorum_commit_mode {
+            if node.config.quorum_commit_mode && !node.behaviours.has(Behaviour::QuorumIsKeptFromPromotion) {
                 node.process.leads_since.get_or_insert(self.now);
             }
             if !(is_new && node.config.quorum_commit_mode) {
@@ -327,45 +364,57 @@ impl Simulation {
             self.process_sync_replication_prepromote(me);
             self.log(me, format_args!("promoted self to leader {because}"));
             self.begin(me, Lasting::Promotion, Task::Promote);
+            if self.nodes[me].behaviours.has(Behaviour::NewLeaderWakesMembers) {
+                self.notify_new_leader(me);
+            }
         }
         Ok(())
     }
 
-    fn process_sync_replication_prepromote(&mut self, me: usize) {
-        let node = &self.nodes[me];
-        let (config, sync) = (&node.config, &self.store.read_by(node.behaviours).cluster.sync);
-        let is_quorum = config.quorum_commit_mode;
-        let (names, number) = match is_quorum && !sync.is_empty() {
-            true => {
-                let members = sync.leader().into_iter().chain(sync.voters());
-                let others: Vec<String> =
-                    members.filter(|name| !name.eq_ignore_ascii_case(&node.name)).map(str::to_owned).collect();
-                let number = (others.len() as i128).saturating_sub(sync.quorum);
-                (others, number)
+    /// `POST /wakeup`: the members that are to stream from the new leader stop waiting for one, and run their loops.
+    fn notify_new_leader(&mut self, me: usize) {
+        for member in (0..self.nodes.len()).filter(|member| *member != me) {
+            let node = &self.nodes[member];
+            let upstream = node.tags.replicatefrom.as_deref().and_then(|name| self.index(name));
+            let cascades = upstream.is_some_and(|it| it != me && it != member && self.nodes[it].key_until.is_some());
+            let listens =
+                node.behaviours.has(Behaviour::NewLeaderWakesMembers) && self.answering(me, member) == Some(member);
+            if !listens || cascades || node.tags.nostream {
+                continue;
             }
-            false if config.synchronous_mode && config.synchronous_mode_strict => (vec!["*".to_owned()], 1),
-            false => (Vec::new(), 0),
-        };
-        let text = value_of(node.behaviours, node.server_version(), is_quorum, &names, Some(number));
-        let quorum = node.behaviours.has(Behaviour::QuorumCommit).then_some(0);
-        let key = config.synchronous_mode.then(|| SyncKey { leader: node.name.clone(), sync_standby: None, quorum });
-        if !is_quorum {
-            self.write_sync(key);
+            let woken_at = self.now + self.chance.duration(Lasting::Request);
+            let process = &mut self.nodes[member].process;
+            if let Some((at, Errand::Follow)) = &mut process.errand {
+                *at = woken_at.min(*at);
+            }
+            if let Some((at, Task::Yield)) = &mut process.task {
+                *at = woken_at.min(*at);
+            }
+            self.wake(member);
         }
-        self.set_standby_names(me, text.unwrap_or_default());
+    }
+
+    fn process_sync_replication_prepromote(&mut self, me: usize) {
+        let version = self.nodes[me].server_version();
+        let Some(before) = self.decide(me, &Answers::default(), |view| BeforePromotion::of(view, version)) else {
+            self.write_sync(None);
+            return self.set_standby_names(me, String::new());
+        };
+        if before.key.is_some() {
+            self.write_sync(before.key);
+        }
+        self.set_standby_names(me, before.standby_names.unwrap_or_default());
     }
 
     fn process_sync_replication(&mut self, me: usize, looks: u8) -> Result<(), Raised> {
         let (replication, mut handler) = (self.replication(me), std::mem::take(&mut self.nodes[me].process.handler));
         let (steps, outcome) = self.decide(me, &Answers::default(), |view| {
-            let decision = continue_sync_replication(view, &replication, &mut handler);
+            let decision = continue_sync_replication(view, &replication, &mut handler, Extent::UntilWait);
             (decision.steps, decision.outcome)
         });
         self.nodes[me].process.handler = handler;
-        // What comes after a wait is decided anew then.
-        let waits = steps.iter().any(|step| matches!(step, SyncStep::Waits { .. }));
         self.synchronise(me, steps.into(), self.store.sync_version, looks);
-        if waits { Ok(()) } else { outcome }
+        outcome
     }
 
     /// Makes the next write; anything may happen before the one after it.
@@ -386,7 +435,8 @@ impl Simulation {
                 // The loop has logged this before its wait.
                 SyncStep::Assigns(_) if looks < LOOKS => continue,
                 step => {
-                    self.is_traced.then(|| step.log()).flatten().into_iter().for_each(|line| self.log_line(me, line));
+                    let line = self.is_traced.then(|| step.log(self.nodes[me].behaviours)).flatten();
+                    line.into_iter().for_each(|line| self.log_line(me, line));
                     continue;
                 }
             }

@@ -77,6 +77,7 @@ impl Simulation {
             node.patroni,
             node.release,
             &node.tags,
+            &node.site,
             node.faults,
             node.watchdog,
             node.address_of == Some(me),

@@ -26,7 +26,7 @@ use crate::decision::simulation::stimulus::{Stimulus, Touch};
 use crate::decision::simulation::store::Store;
 use crate::decision::simulation::wal::{Position, Wal};
 use crate::decision::step::Level;
-use crate::decision::sync_replication::continue_sync_replication;
+use crate::decision::sync_replication::{Extent, continue_sync_replication};
 use crate::decision::sync_step::SyncStep;
 use crate::decision::view::View;
 use crate::evidence::dcs_servers::DcsServers;
@@ -136,6 +136,7 @@ impl Simulation {
             Due::Link => match (node.link, node.upstream) {
                 (Link::Connecting(_), Some(upstream)) => {
                     node.link = Link::Streaming;
+                    node.connection += 1;
                     self.record(Some(me), Happening::Streams(upstream));
                 }
                 _ => (node.link, self.changed_at) = (Link::None, self.now),
@@ -370,7 +371,7 @@ impl Simulation {
         };
         self.config().standby_cluster
             || self.decide(leader, &Answers::default(), |view| {
-                let decision = continue_sync_replication(view, &replication, &mut handler);
+                let decision = continue_sync_replication(view, &replication, &mut handler, Extent::WholeLoop);
                 decision.outcome.is_ok() && !decision.steps.iter().any(changes)
             })
     }
@@ -401,6 +402,6 @@ impl Simulation {
         let named = others.iter().filter(|name| names.members.contains(name)).count() as i128;
         let certain = (names.num - (names.members.len() as i128 - named)).max(0);
         let quorum = if self.config().quorum_commit_mode { sync.quorum } else { 0 };
-        !self.config().synchronous_mode || others.len() as i128 - certain <= quorum
+        !self.config().synchronous_mode || names.is_placeholder() || others.len() as i128 - certain <= quorum
     }
 }

@@ -53,6 +53,8 @@ pub struct Node {
     /// It replicates from the source of a standby cluster.
     pub(super) follows_source: bool,
     pub(super) link: Link,
+    /// Counts its connections to an upstream.
+    pub(super) connection: u64,
     pub(super) faults: Faults,
     pub(super) watchdog: Watchdog,
     /// When the watchdog resets the host, unless it is fed.
@@ -90,6 +92,10 @@ pub(super) struct Process {
     pub leads_until: Millis,
     /// `Ha._promote_timestamp`
     pub leads_since: Option<Millis>,
+    /// `Ha._last_wal_lsn`: the end of its WAL after its last loop.
+    pub last_lsn: Option<i128>,
+    /// `Ha._primary_race_backoff_timestamp`: when it first put off the present leader race.
+    pub backs_off_since: Option<Millis>,
     /// `Ha._disable_sync`
     pub declines_sync: bool,
     /// It has seen its PostgreSQL run as the primary, and has not demoted it.

@@ -7,6 +7,7 @@ use crate::decision::simulation::node::{Link, Node};
 use crate::decision::simulation::wal::{Position, RECORD_BYTES};
 use crate::decision::standby_names::{StandbyNames, SyncKind};
 use crate::decision::sync_standbys::{ReplicaRow, Replication};
+use crate::model::behaviour::Behaviour;
 
 /// The default of `wal_sender_timeout`.
 const SENDER_TIMEOUT: Millis = 60 * SECOND;
@@ -98,7 +99,11 @@ impl Simulation {
     }
 
     pub(super) fn set_postgres(&mut self, me: usize, state: Postgres) {
-        if std::mem::replace(&mut self.nodes[me].postgres, state) != state {
+        let node = &mut self.nodes[me];
+        if std::mem::replace(&mut node.postgres, state) != state {
+            if state == Postgres::Standby && node.behaviours.has(Behaviour::StandbysAreAdmitted) {
+                node.process.handler.reset();
+            }
             self.record(Some(me), Happening::Postgres(state));
         }
     }
@@ -172,6 +177,7 @@ impl Simulation {
                 (true, _) => seats.next().map_or("potential", |_| "sync"),
             };
             ReplicaRow {
+                connection: node.connection,
                 application_name: node.name.clone(),
                 state: "streaming".to_owned(),
                 sync_state: sync_state.to_owned(),

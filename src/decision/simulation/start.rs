@@ -108,6 +108,7 @@ impl Simulation {
             upstream: None,
             follows_source: false,
             link: Link::None,
+            connection: 0,
             faults: Faults::default(),
             watchdog: Watchdog::None,
             reset_at: None,
@@ -149,6 +150,7 @@ impl Simulation {
         let last_loop = node.process.next_loop - node.loop_wait();
         let until = last_loop + node.ttl();
         node.process.was_primary = seen.local.primary;
+        node.process.last_lsn = node.runs().then_some(seen.local.lsn);
         node.process.leads_since = Some(-node.loop_wait() - SECOND);
         node.process.failsafe = primary.filter(|_| seen.local.in_failsafe).map(|primary| (primary, until));
         node.key_until = reading.cluster.member(&name).map(|_| until);
@@ -244,7 +246,7 @@ impl Simulation {
             value_of(node.behaviours, node.server_version(), is_quorum, &names, (!names.is_empty()).then_some(number));
         self.set_standby_names(me, text.unwrap_or_default());
         let node = &mut self.nodes[me];
-        node.process.handler.confirm(&node.standby_names.0);
+        node.process.handler.confirm(&node.standby_names.0, node.config.quorum_commit_mode);
     }
 }
 

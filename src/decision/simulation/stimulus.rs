@@ -15,7 +15,7 @@ use crate::decision::simulation::chance::Lasting;
 use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
 use crate::decision::simulation::node::{Daemon, Errand, Faults, Purpose, Task, Watchdog};
 use crate::input::source_map::SourceId;
-use crate::model::behaviour::Behaviours;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::Tags;
 use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
@@ -206,6 +206,7 @@ impl Simulation {
             Touch::Tag(tags) => node.tags = tags.clone(),
             Touch::Install(release) => {
                 (node.release, node.behaviours) = (*release, Behaviours::of(*release));
+                node.site = node.site.take().or_else(|| node.upkeep.configured_site.clone());
                 self.store.admit(node.behaviours);
             }
             Touch::InstallPostgres(version) => node.upkeep.server_version = Some(*version),
@@ -252,7 +253,9 @@ impl Simulation {
     fn post(&mut self, me: usize, kind: Kind, request: &Request) {
         match self.decide(me, &self.answers(me), |view| do_post_failover(view, kind, request).outcome) {
             ApiOutcome::Accepts | ApiOutcome::Schedules if self.reaches_dcs(me) => {
-                self.store.set_request(Some(request.key(self.clock())));
+                let mut key = request.key(self.clock());
+                key.site.take_if(|_| !self.nodes[me].behaviours.has(Behaviour::Sites));
+                self.store.set_request(Some(key));
                 self.wake(me);
             }
             outcome => self.record(Some(me), Happening::Refused(outcome.answer().map(|(status, _)| status))),

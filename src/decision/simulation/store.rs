@@ -6,7 +6,7 @@ use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::{Lasting, Millis};
 use crate::decision::simulation::journal::{Exposure, Happening, Postgres};
 use crate::decision::simulation::node::{Daemon, Watchdog};
-use crate::model::behaviour::Behaviours;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{Cluster, FailoverKey, Member, SyncKey, SyncState};
 use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
@@ -64,7 +64,12 @@ impl Store {
     }
 
     pub fn set_request(&mut self, request: Option<FailoverKey>) {
-        self.change(|cluster, _| cluster.failover.clone_from(&request));
+        self.change(|cluster, behaviours| {
+            cluster.failover.clone_from(&request);
+            if let Some(key) = cluster.failover.as_mut().filter(|_| !behaviours.has(Behaviour::Sites)) {
+                key.site = None;
+            }
+        });
     }
 }
 
@@ -124,8 +129,10 @@ impl Simulation {
     pub(super) fn write_position(&mut self, me: usize) {
         let node = &self.nodes[me];
         let (position, is_primary, wal) = (node.position, node.postgres == Postgres::Primary, &self.wal);
-        self.store.change(|cluster, _| {
+        let site = node.published_site();
+        self.store.change(|cluster, behaviours| {
             cluster.last_lsn = position.lsn;
+            cluster.current_site = site.clone().filter(|_| behaviours.has(Behaviour::Sites));
             if is_primary && cluster.timeline != wal.timeline(position) {
                 cluster.timeline = wal.timeline(position);
                 Arc::make_mut(&mut cluster.switchpoints).extend(wal.switchpoints(position));

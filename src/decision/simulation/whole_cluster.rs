@@ -3,6 +3,7 @@
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::journal::Postgres;
 use crate::decision::simulation::wal::Position;
+use crate::decision::standby_names::strict_name;
 
 impl Simulation {
     /// Gives a stopped node all the WAL that there is, because it was the last primary.
@@ -19,7 +20,7 @@ impl Simulation {
         let is_strict = self.config().synchronous_mode && self.config().synchronous_mode_strict;
         let primary = self.leader().filter(|me| is_strict && self.nodes[*me].postgres == Postgres::Primary);
         if let Some(me) = primary.filter(|me| self.nodes[*me].standby_names.0.is_empty()) {
-            self.set_standby_names(me, "*".to_owned());
+            self.set_standby_names(me, strict_name(self.nodes[me].behaviours).to_owned());
             self.reconnect();
         }
     }

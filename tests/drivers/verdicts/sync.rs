@@ -1,9 +1,9 @@
 //! The part `sync`: what the leader does next about synchronous replication, and the resolver by itself.
 
 use patrolint::decision::quorum_state::QuorumState;
+use patrolint::decision::sync_promotion::BeforePromotion;
 use patrolint::decision::sync_replication::process_sync_replication;
 use patrolint::decision::sync_standbys::{ReplicaRow, Replication};
-use patrolint::decision::sync_step::SyncStep;
 use patrolint::decision::view::View;
 use patrolint::model::behaviour::Behaviour;
 use patrolint::model::cluster::{Answers, SyncKey};
@@ -55,11 +55,14 @@ fn process(scenario: &Scenario<'_>, leader: &str, out: &mut Json) {
     }
     out.field("logs", |out| {
         out.begin('[');
-        for (level, text) in decision.steps.iter().filter_map(SyncStep::log) {
+        for (level, text) in decision.steps.iter().filter_map(|step| step.log(view.behaviours)) {
             out.string(&format!("{}: {text}", level.name()));
         }
         out.end(']');
     });
+    if scenario.behaviours.has(Behaviour::StrictModeKeepsStandbys) {
+        out.field("promotions", |out| promotions(scenario, &view, replication.postgres_version, out));
+    }
     out.field("synchronous_standby_names", |out| {
         out.begin('[');
         decision.standby_names().for_each(|names| out.optional(names));
@@ -78,6 +81,27 @@ fn process(scenario: &Scenario<'_>, leader: &str, out: &mut Json) {
         }
         out.end(']');
     });
+    out.end('}');
+}
+
+/// What each node would write to `/sync` and to `synchronous_standby_names` before its promotion.
+fn promotions(scenario: &Scenario<'_>, leader: &View<'_>, postgres_version: u32, out: &mut Json) {
+    out.begin('{');
+    // Patroni raises on names of an odd type.
+    let sync = &leader.cluster.sync;
+    let is_readable = sync.try_voters().is_ok() && sync.try_leader_matches(leader.name).is_ok();
+    for name in scenario.nodes.keys().filter(|_| is_readable) {
+        let Some(before) = BeforePromotion::of(&View { name, ..*leader }, postgres_version) else { continue };
+        out.field(name, |out| {
+            out.begin('[');
+            match &before.key {
+                Some(key) => write_key(key, out),
+                None => out.null(),
+            }
+            out.optional(before.standby_names.as_deref());
+            out.end(']');
+        });
+    }
     out.end('}');
 }
 
@@ -109,6 +133,7 @@ fn row(row: &Node) -> ReplicaRow {
     let text = |name: &str| row.get(name).and_then(Node::as_str).unwrap_or_default().to_owned();
     let lsn = |name: &str| row.get(name).and_then(|lsn| python::int(&lsn.value));
     ReplicaRow {
+        connection: 0,
         application_name: text("application_name"),
         state: text("state"),
         sync_state: text("sync_state"),
@@ -134,6 +159,7 @@ fn resolver(scenario: &Scenario<'_>, state: &Node, out: &mut Json) {
         active: names("active"),
         sync_wanted: int("sync_wanted"),
         leader_wanted: text("leader_wanted"),
+        is_catching_up: state.get("quorum_catchup_pending").is_some_and(|it| python::truthy(&it.value)),
     };
     match state.resolve(scenario.behaviours).transitions {
         Ok(transitions) => {
