@@ -178,7 +178,8 @@ class Lab(BaseCluster):
         is_steady = mode != 'quorum' or sync.get('quorum') == max(0, len(standbys) - count)
         if sync.get('leader') != leader.name or len(standbys) < wanted or not is_steady:
             return '/sync is not steady'
-        if leader.site and len(able) < len(standbys):
+        in_wrong_site = [node for node in running if node.name in standbys and node.site not in {it.site for it in able}]
+        if leader.site and (in_wrong_site or len(able) < len(standbys)):
             return '/sync still names a standby of the wrong site'
         if not {node.name for node in running} >= set(standbys):
             return '/sync names a node that is down'

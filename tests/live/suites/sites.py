@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares what patrolint predicts for a real cluster with two sites with what the cluster then does.
 
-    tests/live/suites/sites.py [--only REGEX] [--list] [--quick]
+    tests/live/suites/sites.py [--only REGEX] [--list] [--quick] [--keep FOLDER]
 
 pg1 and pg2 are in dc1, and pg3 is in dc2. Each value of synchronous_cross_site is tried in both synchronous modes, with and without
 synchronous_mode_strict. The events are a reboot of pg3, switchovers, a crash of the leader and the loss of each site. A client finds out
@@ -9,6 +9,7 @@ whether commits work. The exit code is 1 if a prediction differs.
 """
 
 import itertools
+import json
 import pathlib
 import subprocess
 import sys
@@ -65,6 +66,12 @@ QUICK_SETUP = Setup("quorum", is_strict=True, cross_site="remote_only")
 
 class SiteTrial(Trial):
     """Each event begins and ends with a healthy cluster."""
+
+    def __init__(self, keep: pathlib.Path | None) -> None:
+        super().__init__()
+        self.keep = keep
+        # The state of the cluster at the last question and the answer, by file name.
+        self.evidence: dict[str, Document] = {}
 
     def start(self, servers: Servers, setup: Setup) -> None:
         self.lab = Lab(servers, RELEASE, setup.mode, sites=SITES, settings=TIMINGS | setup.settings())
@@ -166,8 +173,28 @@ class SiteTrial(Trial):
     def let_patroni_react(self) -> None:
         wait_for(self.lab.count_loops(REACTION_LOOPS), f"{REACTION_LOOPS} HA loops")
 
-    def ask(self, *words: str) -> Document:
-        return patrolint(*words, "--online", "-c", self.lab.configuration, "--format", "json").json
+    def predict(self, *words: str) -> Document:
+        return self.ask("predict", *words)
+
+    def ask(self, command: str, *words: str) -> Document:
+        self.evidence["input/dcs.json"] = {self.lab.prefix + name: value for name, value in self.lab.keys().items()}
+        self.evidence |= {f"input/rest/{name}/patroni.json": node.status() for name, node in self.lab.nodes.items()}
+        answer = patrolint(command, *words, "--online", "-c", self.lab.configuration, "--format", "json").json
+        self.evidence[f"{command}.json"] = answer
+        return answer
+
+    def record(self, title: str, differences: list[Difference]) -> None:
+        super().record(title, differences)
+        if differences and self.keep:
+            self.save_evidence(self.keep / str(self.pairs))
+
+    def save_evidence(self, folder: pathlib.Path) -> None:
+        files = {name: json.dumps(document, indent=1) for name, document in self.evidence.items()}
+        files |= {f"logs/{name}.log": node.log.read_text(errors="replace") for name, node in self.lab.nodes.items()}
+        for name, text in files.items():
+            (folder / name).parent.mkdir(parents=True, exist_ok=True)
+            (folder / name).write_text(text)
+        print(f"          saved in {folder}", flush=True)
 
 
 def entry_of(site: str, entries: list[Document]) -> Document:
@@ -244,11 +271,12 @@ def main() -> int:
     arguments = Arguments(__doc__)
     arguments.add_choice("the setups", "name")
     arguments.add_argument("--quick", action="store_true", help=f"try a reboot and a switchover with {QUICK_SETUP.name()}")
+    arguments.add_argument("--keep", type=pathlib.Path, metavar="FOLDER", help="save the state, answer and logs of each difference")
     options = arguments.parse_args()
     offered, events = ([QUICK_SETUP], quick_events) if options.quick else (SETUPS, all_events)
     setups = arguments.choose(options, offered, lambda setup: [setup.name()], Setup.name)
     binary()
-    trial, started = SiteTrial(), time.monotonic()
+    trial, started = SiteTrial(options.keep), time.monotonic()
     run(trial, setups, events)
     print(f"{trial.pairs} predictions tried in {time.monotonic() - started:.0f} s, {trial.failures} differ")
     return 1 if trial.failures else 0
