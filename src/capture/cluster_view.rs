@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use crate::capture::Target;
 use crate::capture::members::{Asked, STATUS, VIEWS};
+use crate::evidence::member_list::is_leader_role;
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
 use crate::input::online::http::Answer;
@@ -148,7 +149,7 @@ fn keys_of_view(base: &str, view: &Value) -> Vec<StoredKey> {
         let urls = json!({ "api_url": member["api_url"], "conn_url": conn_url });
         keys.push(key(&format!("members/{name}"), urls.to_string()));
         match member["role"].as_str() {
-            Some("leader" | "standby_leader") => keys.push(key("leader", name.to_owned())),
+            Some(role) if is_leader_role(role) => keys.push(key("leader", name.to_owned())),
             Some("sync_standby" | "quorum_standby") => standbys.push(name),
             _ => {}
         }

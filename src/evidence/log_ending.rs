@@ -193,7 +193,8 @@ impl<'m> Ending<'m> {
         if let Some(event) = self.last_loop {
             settings.entries.push(views::entry("pause", Value::Bool(event.is_paused), line(event)));
         }
-        Shown { keys, complete, positions_are_relative: true, lag_rounding_bytes: RELATIVE_ORIGIN, settings }
+        let lag_rounding_bytes = RELATIVE_ORIGIN;
+        Shown { keys, complete, positions_are_relative: true, lag_rounding_bytes, settings, ..Shown::default() }
     }
 
     /// Adds a line as a text of its own, of which all that is harmless is shown.

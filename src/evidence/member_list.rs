@@ -1,6 +1,6 @@
 //! What a list of members shows beyond the keys that it was made from: the synchronous mode, and the release that printed it.
 //!
-//! Source: patroni/ctl.py, `output_members`, and patroni/utils.py, `cluster_as_json`, 2.0.0 to 4.1.5.
+//! Source: patroni/ctl.py, `output_members`, and patroni/utils.py, `cluster_as_json`, 2.0.0 to 5.0.0.
 
 use std::collections::BTreeSet;
 
@@ -14,6 +14,8 @@ use crate::model::cluster::{Cluster, Member};
 use crate::model::config::global::GlobalConfig;
 use crate::model::unknown::{Unknown, UnknownKind};
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
+use crate::parse::forms::MEMBER_ROLES;
+use crate::parse::table::is_heading;
 use crate::parse::tree::Node;
 
 /// The first release that shows a replica's state as "streaming".
@@ -24,6 +26,8 @@ const SHOWS_RESTART_REASON: PatroniVersion = PatroniVersion::new(3, 3, 0);
 const SHOWS_QUORUM: PatroniVersion = PatroniVersion::new(4, 0, 0);
 /// The first release with the columns "Receive LSN" and "Replay LSN" instead of "Lag in MB".
 const SHOWS_POSITIONS: PatroniVersion = PatroniVersion::new(4, 1, 0);
+/// The first release with sites and the role Promoted.
+const SHOWS_SITES: PatroniVersion = PatroniVersion::new(5, 0, 0);
 /// The first release whose patronictl asks about "demoting current leader" instead of "master".
 const ASKS_ABOUT_LEADER: PatroniVersion = PatroniVersion::new(3, 0, 1);
 /// These releases leave the system identifier out of the title.
@@ -56,11 +60,14 @@ impl MemberList {
         let is_quorum = rows.iter().any(|row| text(row, "role") == "quorum_standby");
         let streams = rows.iter().any(|row| matches!(&*text(row, "state"), "streaming" | "in_archive_recovery"));
         let has_positions = has_field("receive_lsn") || has_field("replay_lsn");
+        let has_sites = has_field("site") || tree.get("site").is_some();
+        let is_promoting = rows.iter().any(|row| text(row, "role") == "promoted");
         let minimums = [
             (streams, SHOWS_STREAMING),
             (has_field("pending_restart_reason"), SHOWS_RESTART_REASON),
             (is_quorum, SHOWS_QUORUM),
             (has_positions, SHOWS_POSITIONS),
+            (has_sites || is_promoting, SHOWS_SITES),
         ];
         let oldest = minimums.into_iter().filter(|(is_shown, _)| *is_shown).map(|(_, release)| release).max();
         let (has_old_lag, has_identifier) = (has_field("lag_in_mb"), tree.get("initialize").is_some());
@@ -90,9 +97,32 @@ impl MemberList {
 pub(super) fn misses_keys(tree: &Node) -> bool {
     let rows = tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
     let has_data = |row: &Node| row.get("tl").or_else(|| row.get("timeline")).is_some();
-    let leads =
-        |row: &Node| row.get("role").and_then(Node::as_str).is_some_and(|it| it.to_lowercase().ends_with("leader"));
+    let leads = |row: &Node| row.get("role").and_then(Node::as_str).is_some_and(is_leader_role);
     tree.get("uninitialized").is_some() && rows.iter().any(has_data) && !rows.iter().any(leads)
+}
+
+/// Whether a member with this role, as a table or `GET /cluster` writes it, has the leader key.
+pub(crate) fn is_leader_role(role: &str) -> bool {
+    matches!(&*role.to_lowercase().replace(' ', "_"), "leader" | "standby_leader" | "promoted" | "master" | "primary")
+}
+
+/// The columns of a table that no known release prints.
+pub(super) fn unknown_columns(tree: &Node) -> impl Iterator<Item = &str> {
+    tree.get("unknown_columns").and_then(Node::as_sequence).unwrap_or_default().iter().filter_map(Node::as_str)
+}
+
+/// The roles in a response to `GET /cluster` that no known release has, as patronictl would print them.
+pub(super) fn unknown_roles(tree: &Node) -> BTreeSet<String> {
+    let rows = tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
+    let capitalised = |word: &str| {
+        let mut letters = word.chars();
+        letters.next().map(|first| first.to_ascii_uppercase()).into_iter().chain(letters).collect::<String>()
+    };
+    let printed = |role: &str| role.split('_').map(capitalised).collect::<Vec<_>>().join(" ");
+    // The beginning of a role is left in a table whose lines are cut off.
+    let is_known = |role: &str| is_leader_role(role) || MEMBER_ROLES.iter().any(|known| known.starts_with(role));
+    let roles = rows.iter().filter_map(|row| row.get("role")?.as_str()).map(printed);
+    roles.filter(|role| is_heading(role) && !is_known(role)).collect()
 }
 
 impl MemberList {

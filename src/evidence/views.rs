@@ -1,7 +1,7 @@
 //! What a member's REST API (`GET /cluster`, `/config`, `/history`) and patronictl show of a cluster, translated into the keys of the DCS
 //! that it was made from. Nothing behind this file uses views.
 //!
-//! Source: patroni/utils.py, `cluster_as_json`, 2.0.0 to 4.1.5. Releases before 4.1.0 show how far a member is behind the leader, and no
+//! Source: patroni/utils.py, `cluster_as_json`, 2.0.0 to 5.0.0. Releases before 4.1.0 show how far a member is behind the leader, and no
 //! position: then only differences of positions mean anything, and [`Shown::positions_are_relative`] is set.
 
 mod patronictl;
@@ -9,7 +9,7 @@ mod patronictl;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::evidence::member_list::misses_keys;
+use crate::evidence::member_list::{is_leader_role, misses_keys, unknown_columns, unknown_roles};
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
 use crate::input::bounds::MAX_DOCUMENT_BYTES;
 use crate::input::source_map::SourceId;
@@ -39,6 +39,8 @@ pub(super) struct Shown {
     pub lag_rounding_bytes: i128,
     /// Settings that it shows without the rest of the dynamic configuration.
     pub settings: Mapping,
+    /// See [`Dcs::unknown_parts`].
+    pub unknown_parts: Vec<String>,
 }
 
 impl Dcs {
@@ -53,6 +55,7 @@ impl Dcs {
         self.positions_are_relative |= shown.positions_are_relative && new.iter().any(|(name, _)| name == "status");
         self.lag_rounding_bytes = self.lag_rounding_bytes.max(shown.lag_rounding_bytes);
         self.settings.entries.extend(shown.settings.entries);
+        self.unknown_parts.extend(shown.unknown_parts);
         self.keys.extend(new);
         if let Extent::Only(keys) = &mut self.extent {
             keys.extend(shown.complete.iter().map(|name| (*name).to_owned()));
@@ -157,11 +160,11 @@ impl ClusterSnapshot {
                 fields.entries.push(entry("replication_state", Value::String("streaming".into()), *span));
             }
         }
-        for (name, is_object) in [("status", true), ("optime/leader", false)] {
-            if let Some(json) = dcs.keys.get_mut(name).and_then(|key| key.json.as_mut().map(Arc::make_mut)) {
-                let value = Value::Int(sent);
-                *json =
-                    if is_object { mapping(json.span, [("optime", value)]) } else { Node { value, ..json.clone() } };
+        for name in ["status", "optime/leader"] {
+            let json = dcs.keys.get_mut(name).and_then(|key| key.json.as_mut().map(Arc::make_mut));
+            let position = if name == "status" { json.and_then(|json| json.get_mut("optime")) } else { json };
+            if let Some(position) = position {
+                position.value = Value::Int(sent);
             }
         }
         (dcs.positions_are_relative, dcs.lag_rounding_bytes) = (false, 0);
@@ -268,7 +271,11 @@ fn cluster(source: SourceId, tree: &Node, text: &str, lag_rounding_bytes: i128) 
     // Lag is measured against the last position in /status, whether or not there is a leader.
     if let Some(row) = leader.or(members.first()).filter(|_| members.iter().any(|it| it.lag_bytes().is_some())) {
         let span = row.node.get("role").map_or(row.node.span, |role| role.span);
-        let status = mapping(span, [("optime", Value::Int(known_position))]);
+        let mut status = mapping(span, [("optime", Value::Int(known_position))]);
+        // The leader writes its own site there. Without a leader, no view shows the site of the last one.
+        if let (Value::Mapping(fields), Some(site)) = (&mut status.value, leader.and_then(Shows::site)) {
+            fields.entries.push(renamed(site, "current_site", site.value.value.clone()));
+        }
         keys.insert("status".to_owned(), key(source, known_position.to_string(), status));
         // Where releases before 2.1.0 look.
         let position = Node { value: Value::Int(known_position), span, style: Style::Plain };
@@ -292,10 +299,16 @@ fn cluster(source: SourceId, tree: &Node, text: &str, lag_rounding_bytes: i128) 
         keys.insert("initialize".to_owned(), key(source, python::str(&identifier.value), identifier.clone()));
     }
     if let Some(scheduled) = tree.get("scheduled_switchover") {
-        keys.insert("failover".to_owned(), key(source, "{}".to_owned(), request(scheduled)));
+        keys.insert("failover".to_owned(), key(source, "{}".to_owned(), request(scheduled, &members)));
     }
-    let complete = BTreeSet::from_iter(["members/"].into_iter().chain((!misses_keys(tree)).then_some("leader")));
-    Shown { keys, complete, positions_are_relative, lag_rounding_bytes, settings: settings(tree, &members) }
+    let unknown_roles = unknown_roles(tree);
+    // A role of a newer release can be that of the leader.
+    let settles_leader = !misses_keys(tree) && (leader.is_some() || unknown_roles.is_empty());
+    let complete = BTreeSet::from_iter(["members/"].into_iter().chain(settles_leader.then_some("leader")));
+    let columns = unknown_columns(tree).map(|name| format!("the column {name}"));
+    let unknown_parts = columns.chain(unknown_roles.iter().map(|name| format!("the role {name}"))).collect();
+    let settings = settings(tree, &members);
+    Shown { keys, complete, positions_are_relative, lag_rounding_bytes, settings, unknown_parts }
 }
 
 /// What a view of all members shows of the dynamic configuration.
@@ -333,7 +346,11 @@ impl<'a> Shows<'a> {
     }
 
     fn is_leader(&self) -> bool {
-        matches!(self.role, "leader" | "standby_leader" | "master" | "primary")
+        is_leader_role(self.role)
+    }
+
+    fn site(&self) -> Option<&'a Entry> {
+        self.node.as_mapping()?.entry("site")
     }
 
     fn is_sync_standby(&self) -> bool {
@@ -355,8 +372,8 @@ impl<'a> Shows<'a> {
 
     /// The key that it was made from. Since 3.0.4 a running replica's `state` is its replication state.
     fn member_key(&self, lsn: Option<i128>) -> Node {
-        const KEPT: [&str; 6] =
-            ["api_url", "timeline", "tags", "pending_restart", "pending_restart_reason", "scheduled_restart"];
+        const KEPT: [&str; 7] =
+            ["api_url", "site", "timeline", "tags", "pending_restart", "pending_restart_reason", "scheduled_restart"];
         let mut entries: Vec<Entry> = Vec::new();
         for entry in self.node.entries() {
             let Some(name) = entry.key.as_str() else { continue };
@@ -406,11 +423,17 @@ impl<'a> Shows<'a> {
 }
 
 /// `/failover` as `scheduled_switchover` shows it.
-fn request(scheduled: &Node) -> Node {
+fn request(scheduled: &Node, members: &[Shows<'_>]) -> Node {
     let names = [("from", "leader"), ("to", "member"), ("at", "scheduled_at")];
+    let target = scheduled.get("to").and_then(Node::as_str);
+    let site =
+        target.filter(|to| members.iter().all(|member| member.name != *to)).and_then(|to| to.strip_prefix("site "));
     let entries = names.iter().filter_map(|(shown, stored)| {
         let found = scheduled.as_mapping()?.entry(shown)?;
-        Some(renamed(found, stored, found.value.value.clone()))
+        Some(match site {
+            Some(site) if *shown == "to" => renamed(found, "site", Value::String(site.into())),
+            _ => renamed(found, stored, found.value.value.clone()),
+        })
     });
     Node { value: Value::Mapping(Mapping { entries: entries.collect() }), span: scheduled.span, style: Style::Plain }
 }

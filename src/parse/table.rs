@@ -1,7 +1,7 @@
 //! Tables as programs print them and people paste them: between pipes, with tabs, or what is left of them.
 //!
-//! A table is found by the names of its columns, which stand one after another. Its lines may be wrapped, or all of them one line; its
-//! borders may be lost. Nothing here takes more than linear time.
+//! A table is found by the names of its columns, which stand one after another. A column with another name keeps its place among them.
+//! Its lines may be wrapped, or all of them one line; its borders may be lost. Nothing here takes more than linear time.
 
 use std::ops::Range;
 
@@ -19,13 +19,22 @@ pub struct Cell {
 /// The columns of a table, where they stand, and how it separates them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The columns, each by its index in the names that were looked for.
-    pub columns: Vec<(usize, Range<usize>)>,
+    /// The columns from left to right.
+    pub columns: Vec<TableColumn>,
     /// From the beginning of its line to behind its last separator.
     pub place: Range<usize>,
     separator: Separator,
     /// Whether a pipe stands before the first column.
     has_outer: bool,
+}
+
+/// A column in a header.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TableColumn {
+    /// One of the names that were looked for, or the heading as it is written.
+    pub name: String,
+    /// Where its heading stands.
+    pub place: Range<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,19 +59,31 @@ pub struct Rows {
 /// A row is on so many lines at most, however it is wrapped.
 const MAX_LINES_OF_A_ROW: usize = 12;
 
+/// A longer text is a sentence, not the heading of a column.
+const MAX_HEADING_BYTES: usize = 32;
+
+const MAX_COLUMNS: usize = 32;
+
 impl Header {
     /// Reads a header that begins at a byte of the text: names of columns with nothing but separators between them.
     pub fn read(text: &str, start: usize, names: &[&str]) -> Option<Self> {
+        let first = behind_separators(text, start);
+        let has_outer = text[start..first].contains('|');
         let mut columns = Vec::new();
         let mut at = start;
-        while columns.len() <= names.len() {
-            let rest = &text[at..];
-            let begin = at + rest.len() - rest.trim_start_matches(is_separator).len();
-            let Some((index, length)) = name_at(&text[begin..], names) else { break };
-            columns.push((index, begin..begin + length));
+        while columns.len() < MAX_COLUMNS {
+            let begin = behind_separators(text, at);
+            let begins_cell = match columns.is_empty() {
+                // Words before a table with borders are no column of it.
+                true => has_outer || !text[begin..].lines().next().unwrap_or_default().trim_end().ends_with('|'),
+                false => is_between_cells(&text[at..begin], has_outer),
+            };
+            let heading = begins_cell.then(|| heading_at(&text[begin..], has_outer, names)).flatten();
+            let Some((name, length)) = column_at(&text[begin..], heading, names) else { break };
+            columns.push(TableColumn { name: name.to_owned(), place: begin..begin + length });
             at = begin + length;
         }
-        let last = columns.last()?.1.end;
+        let last = columns.last()?.place.end;
         // On one line with its rows, a header ends at its last pipe, which may be wrapped alone.
         let mut below = Lines { text, at: last };
         let is_pipe = |line: &Range<usize>| text[line.clone()].trim() == "|";
@@ -81,8 +102,12 @@ impl Header {
             0 => Separator::Blanks,
             pipes => Separator::Pipes(pipes),
         };
-        let has_outer = text[start..columns[0].1.start].contains('|');
         Some(Self { columns, place: start..end, separator, has_outer })
+    }
+
+    /// The index of the column with this name.
+    pub fn position(&self, name: &str) -> Option<usize> {
+        self.columns.iter().position(|column| column.name == name)
     }
 
     /// Reads the rows below the header. A row without a cell in the column `key` continues the one above. `of_words` takes a line apart
@@ -104,8 +129,7 @@ impl Header {
             }
             let Some((cells, end)) = self.row(&lines, line.clone(), of_words) else { break };
             // The header of the next table.
-            let is_name =
-                |row: &Vec<Cell>| row.get(key).is_some_and(|cell| cell.text == text[self.columns[key].1.clone()]);
+            let is_name = |row: &Vec<Cell>| row.iter().any(|cell| cell.text == self.columns[key].name);
             if cells.iter().any(is_name) {
                 break;
             }
@@ -311,8 +335,49 @@ pub fn is_separator(character: char) -> bool {
     character.is_ascii_whitespace() || matches!(character, '|' | '*' | '+' | '-')
 }
 
+/// Whether a text looks like the name of a column, or like a role: a few words that begin with a capital.
+pub fn is_heading(text: &str) -> bool {
+    text.len() <= MAX_HEADING_BYTES
+        && text.starts_with(|first: char| first.is_ascii_uppercase())
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b" _-/%()".contains(&byte))
+}
+
+fn behind_separators(text: &str, at: usize) -> usize {
+    text.len() - text[at..].trim_start_matches(is_separator).len()
+}
+
+/// Whether this is all that stands between two cells of one row. Only outer pipes show that a row goes on in the next line.
+fn is_between_cells(gap: &str, has_outer: bool) -> bool {
+    match gap.trim() {
+        "|" => has_outer || !gap.contains('\n'),
+        "" => !has_outer && !gap.contains('\n') && gap != " ",
+        _ => false,
+    }
+}
+
+/// The cell that a text begins with, if it can be a heading.
+fn heading_at<'t>(text: &'t str, has_outer: bool, names: &[&str]) -> Option<&'t str> {
+    let start = &text[..text.floor_char_boundary(MAX_HEADING_BYTES + 2)];
+    let cell = start.split(['|', '\t', '\r', '\n']).next()?.split("  ").next()?.trim_end();
+    let is_whole = match has_outer {
+        true => text[cell.len()..].trim_start().starts_with('|'),
+        // The beginning of a known name is what is left of a header that is cut off or wrapped.
+        false => !names.iter().any(|name| name.starts_with(cell)),
+    };
+    (is_whole && is_heading(cell)).then_some(cell)
+}
+
+/// The name of the column that a text begins with, and how long it is there. `heading` is the whole cell, if its ends show.
+fn column_at<'a>(text: &'a str, heading: Option<&'a str>, names: &[&'a str]) -> Option<(&'a str, usize)> {
+    let known = name_at(text, names);
+    let Some(heading) = heading.filter(|heading| !names.contains(heading)) else { return known };
+    // "Member Host" are two columns, but "Lag in seconds" is not the column "Lag".
+    let known = known.filter(|(_, length)| name_at(text[*length..].trim_start(), names).is_some());
+    known.or(Some((heading, heading.len())))
+}
+
 /// The longest name that a text begins with, and how long it is there; its words may stand on two lines.
-fn name_at(text: &str, names: &[&str]) -> Option<(usize, usize)> {
+fn name_at<'n>(text: &str, names: &[&'n str]) -> Option<(&'n str, usize)> {
     let length = |name: &str| {
         let mut at = 0;
         for word in name.split(' ') {
@@ -324,7 +389,7 @@ fn name_at(text: &str, names: &[&str]) -> Option<(usize, usize)> {
         let is_end = text[at..].chars().next().is_none_or(|next| !next.is_alphanumeric() && !matches!(next, '_' | ':'));
         is_end.then_some(at)
     };
-    let found = names.iter().enumerate().filter_map(|(index, name)| Some((index, length(name)?)));
+    let found = names.iter().filter_map(|name| Some((*name, length(name)?)));
     found.max_by_key(|(_, length)| *length)
 }
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Gives what the real patronictl prints for generated clusters, release by release, to patrolint, also as damaged as people paste it.
 
-    tests/oracle/compare_tables.py [--seed N] [--first N] [--count N] [--env DIR] [RELEASE ...]
+    tests/oracle/compare_tables.py [--seed N] [--first N] [--count N] [--sites] [--env DIR] [RELEASE ...]
 
 All forms of one cluster have to show the same members, and what is predicted from the table and `show-config` must not contradict
 what is predicted from the keys of the DCS. A line is printed for each difference; the exit code is 1 if there is one, else 0.
@@ -27,6 +27,7 @@ def main():
     arguments.add_argument('--seed', type=int, help='default: a fresh one')
     arguments.add_argument('--first', type=int, default=0, help='number of the first cluster (to repeat a single one)')
     arguments.add_argument('--count', type=int, default=200, help='clusters for each release')
+    arguments.add_argument('--sites', action='store_true', help='the members have sites')
     arguments.add_argument('--env', type=pathlib.Path, default=TARGET / 'oracle', help='what setup.sh made, or makes now')
     arguments.add_argument('--pasted', type=pathlib.Path, help='the built example of that name, instead of building it')
     arguments.add_argument('--prettytable', help='what draws the tables, as for oracle_list.py')
@@ -38,6 +39,7 @@ def main():
     subprocess.run([HERE / 'setup.sh', options.env, *options.releases], check=True)
     pasted = options.pasted or built('pasted')
     generate = [sys.executable, HERE / 'gen_scenarios.py', '--first', str(options.first), '--count', str(options.count)]
+    generate += ['--sites'] if options.sites else []
     scenarios = subprocess.run([*generate, '--seed', str(options.seed)], check=True, stdout=subprocess.PIPE, text=True).stdout
     by_id = {scenario['id']: scenario for scenario in map(json.loads, scenarios.splitlines())}
     releases = options.releases or sorted(os.listdir(options.env / 'src'), key=lambda name: [int(part) for part in name.split('.')])
@@ -47,7 +49,7 @@ def main():
                   '--only', ','.join(FORMS), *(['--prettytable', options.prettytable] if options.prettytable else [])]
         printed = subprocess.run(oracle, check=True, input=scenarios, stdout=subprocess.PIPE, text=True).stdout
         records = [record(release, by_id[tables['id']], tables) for tables in map(json.loads, printed.splitlines())]
-        lines = ''.join(json.dumps(record) + '\n' for record in records if record)
+        lines = ''.join(json.dumps(record) + '\n' for whole in records if whole for record in by_shown_site(whole))
         compared = subprocess.run([pasted], check=True, input=lines, stdout=subprocess.PIPE, text=True).stdout
         print(compared, end='', flush=True)
         differences += len(compared.splitlines())
@@ -76,6 +78,15 @@ def record(release, scenario, tables):
             'dcs': {key: value for key, value in keys.items() if value is not None}}
 
 
+def by_shown_site(record):
+    """The record, or two of them if all members are in one site. Only the title shows that site, and some forms have no title."""
+    if not record['texts']['list'].startswith('+ Site: '):
+        return [record]
+    titled = {form: text for form, text in record['texts'].items() if 'Site:' in text}
+    others = {form: text for form, text in record['texts'].items() if form not in titled}
+    return [record | {'texts': titled}, record | {'texts': others, 'pasted': {'list': None}}]
+
+
 def is_regular(dcs):
     """Whether all members have addresses, timelines that are numbers, states that Patroni gives, and tags that are no lists."""
     members = [read(dcs, key, {}) for key in dcs if key.startswith('members/')]
@@ -101,7 +112,8 @@ def is_steady(dcs):
         return False
     failsafe = read(dcs, 'failsafe', {})
     is_failsafe_kept = not dcs.get('failsafe') or len(members) == len(failsafe) == sum(f'members/{name}' in dcs for name in failsafe)
-    if is_waiting(dcs) or not is_sync_kept(dcs) or not is_failsafe_kept:
+    is_site_kept = read(dcs, 'status', {}).get('current_site') == read(dcs, f'members/{leader}', {}).get('site')
+    if is_waiting(dcs) or not is_sync_kept(dcs) or not is_failsafe_kept or not is_site_kept:
         return False
     lines = [line[0] for line in history[-1:] if isinstance(line, list) and line and isinstance(line[0], int)]
     return leader is None or (lines or [0])[0] + 1 == read(dcs, f'members/{leader}', {}).get('timeline')

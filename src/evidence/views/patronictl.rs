@@ -1,6 +1,6 @@
 //! What `patronictl list` and `topology` show, translated into the answer of `GET /cluster`, of which both are made.
 //!
-//! Source: patroni/ctl.py, `output_members`, 2.0.0 to 4.1.5.
+//! Source: patroni/ctl.py, `output_members`, 2.0.0 to 5.0.0.
 
 use std::collections::HashSet;
 
@@ -19,7 +19,8 @@ pub(super) fn as_cluster(list: &Node) -> Node {
     let rows = list.get("members").and_then(Node::as_sequence).unwrap_or_default();
     let hosts: Vec<String> = rows.iter().filter_map(|row| Some(host_and_port(row.get("host")?).0)).collect();
     let are_apart = hosts.len() == hosts.iter().collect::<HashSet<_>>().len();
-    let members = Value::Sequence(rows.iter().map(|row| member(row, are_apart)).collect());
+    let common_site = list.as_mapping().and_then(|title| title.entry("site"));
+    let members = Value::Sequence(rows.iter().map(|row| member(row, are_apart, common_site)).collect());
     let mut tree = list.clone();
     if let Some(shown) = tree.get_mut("members") {
         shown.value = members;
@@ -27,9 +28,9 @@ pub(super) fn as_cluster(list: &Node) -> Node {
     tree
 }
 
-/// A row as an entry of `members`. `are_apart`: every member has a host of its own.
-fn member(row: &Node, are_apart: bool) -> Node {
-    let mut entries: Vec<Entry> = Vec::new();
+/// A row as an entry of `members`. `are_apart`: every member has a host of its own. `common_site` is the site in the title.
+fn member(row: &Node, are_apart: bool, common_site: Option<&Entry>) -> Node {
+    let mut entries: Vec<Entry> = Vec::from_iter(common_site.cloned());
     for shown in row.entries() {
         let mut put = |name: &str, value: Value| {
             let key = Node { value: Value::String(name.into()), ..shown.key.clone() };
@@ -39,6 +40,7 @@ fn member(row: &Node, are_apart: bool) -> Node {
         match shown.key.as_str().unwrap_or_default() {
             "member" => put("name", Value::String(text.into())),
             "role" => put("role", Value::String(text.to_lowercase().replace(' ', "_").into())),
+            "site" if !text.is_empty() => put("site", Value::String(text.into())),
             "state" => put("state", shown.value.value.clone()),
             "tl" => put("timeline", shown.value.value.clone()),
             "host" => {

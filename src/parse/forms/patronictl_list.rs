@@ -2,7 +2,7 @@
 
 use crate::parse::forms::content::{Body, Content, ViewKind};
 use crate::parse::forms::problem::Problem;
-use crate::parse::forms::{Form, Shape, Text, patronictl_table};
+use crate::parse::forms::{Form, Shape, Text, patronictl_table, table_damage};
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 
 pub(super) const FORM: Form = Form {
@@ -18,9 +18,19 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let place = Span { end: tree.span.start, ..tree.span };
     let key = Node { value: Value::String("members".into()), span: place, style: Style::Plain };
     let span = tree.span;
-    let members = Entry { key, value: named_by_fields(tree), merged: false };
-    let tree = Node { value: Value::Mapping(Mapping { entries: vec![members] }), span, style: Style::Plain };
-    Some(Ok(Content::View(patronictl_table::view(ViewKind::List, Body { text, tree }))))
+    let headings = tree.as_sequence()?.first()?.entries().map(|column| column.key.clone());
+    let unknown_columns = patronictl_table::unknown_columns(headings);
+    let has_site_column = tree.as_sequence()?.iter().any(|row| row.get("Site").is_some());
+    let rows = named_by_fields(tree);
+    let damage = table_damage::of_site_filter(&rows, has_site_column, false);
+    let members = Entry { key, value: rows, merged: false };
+    let entries = [members].into_iter().chain(unknown_columns).collect();
+    let tree = Node { value: Value::Mapping(Mapping { entries }), span, style: Style::Plain };
+    let content = Content::View(patronictl_table::view(ViewKind::List, Body { text, tree }));
+    Some(Ok(match damage {
+        Some(reason) => Content::CutShort(Box::new(content), reason),
+        None => content,
+    }))
 }
 
 /// Whether it is a list of rows that have these columns.

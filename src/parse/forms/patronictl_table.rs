@@ -2,7 +2,7 @@
 //!
 //! It is read into the tree of `-f json`, each value at its place, under the names of the fields that the columns are made of.
 //!
-//! Source: patroni/ctl.py, `output_members`, `print_output` and `history`, 2.0.0 to 4.1.5.
+//! Source: patroni/ctl.py, `output_members`, `print_output` and `history`, 2.0.0 to 5.0.0.
 
 use std::ops::Range;
 
@@ -10,7 +10,7 @@ use crate::input::bounds::MAX_ROWS;
 use crate::parse::forms::content::{Body, Content, View, ViewKind};
 use crate::parse::forms::problem::Problem;
 use crate::parse::forms::{Form, NOWHERE, Shape, Text, table_damage, unbordered};
-use crate::parse::table::{Cell, Header, is_rule, is_separator};
+use crate::parse::table::{Cell, Header, is_heading, is_rule, is_separator};
 use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 use crate::parse::yaml;
 
@@ -64,7 +64,7 @@ pub(super) struct Table {
 const TITLE_LINES: usize = 4;
 
 /// The columns of all tables.
-const COLUMNS: [&str; 21] = [
+const COLUMNS: [&str; 22] = [
     "Cluster",
     "Group",
     "Host",
@@ -82,6 +82,7 @@ const COLUMNS: [&str; 21] = [
     "Replay Lag",
     "Role",
     "Scheduled restart",
+    "Site",
     "State",
     "TL",
     "Tags",
@@ -136,10 +137,9 @@ fn disguised_table(text: &str, from: usize, at: usize) -> Option<Table> {
 /// The header that begins on a line, or behind the words on it.
 fn header(text: &str, at: usize, line: &str) -> Option<(Header, ViewKind)> {
     let first = line.find("Member").or_else(|| line.find("TL"))?;
-    let words = line[..first].trim_end_matches(is_separator).len();
-    [0, words].into_iter().find_map(|start| {
+    [0, end_of_words(&line[..first])].into_iter().find_map(|start| {
         let header = Header::read(text, at + start, &COLUMNS)?;
-        let has = |name: &str| header.columns.iter().any(|(index, _)| COLUMNS[*index] == name);
+        let has = |name: &str| header.position(name).is_some();
         match (has("Member") && has("Role"), has("TL") && has("LSN") && has("Reason")) {
             (true, _) => Some((header, ViewKind::List)),
             (false, true) => Some((header, ViewKind::History)),
@@ -148,10 +148,30 @@ fn header(text: &str, at: usize, line: &str) -> Option<(Header, ViewKind)> {
     })
 }
 
+/// Where the words before a header end, in its line up to one of its columns. Other columns can stand before that one.
+fn end_of_words(mut before: &str) -> usize {
+    while let Some((rest, cell)) = before.trim_end().strip_suffix('|').and_then(|it| it.rsplit_once('|'))
+        && is_heading(cell.trim())
+    {
+        before = &before[..=rest.len()];
+    }
+    before.trim_end_matches(is_separator).len()
+}
+
+/// The entry that lists those of these headings that no known release prints, if there are any.
+pub(super) fn unknown_columns(headings: impl Iterator<Item = Node>) -> Option<Entry> {
+    let is_unknown = |name: &str| is_heading(name) && !COLUMNS.contains(&name);
+    let unknown: Vec<Node> = headings.filter(|heading| heading.as_str().is_some_and(is_unknown)).collect();
+    let first = unknown.first()?;
+    let key = Node { value: Value::String("unknown_columns".into()), ..first.clone() };
+    let value = Node { value: Value::Sequence(unknown), ..key.clone() };
+    Some(Entry { key, value, merged: false })
+}
+
 fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
     let fields = fields(header);
-    let key = fields.iter().position(|(name, _)| name == "member").unwrap_or(0);
-    let columns: Vec<&str> = header.columns.iter().map(|(index, _)| COLUMNS[*index]).collect();
+    let key = header.position("Member").unwrap_or(0);
+    let columns: Vec<&str> = header.columns.iter().map(|column| column.name.as_str()).collect();
     let rows = header.rows(text, key, &|line| unbordered::cells(&columns, line));
     let first_row = rows.rows.first().and_then(|row| row.first()).map_or(rows.end, |cell| cell.place.start);
     let title = Title::find(text, from..header.place.start).or_else(|| Title::find(text, header.place.end..first_row));
@@ -162,14 +182,18 @@ fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
         let place = cells.first().map_or(0, |cell| cell.place.start)..cells.last().map_or(0, |cell| cell.place.end);
         node(Value::Mapping(Mapping { entries: entries.collect() }), place)
     };
-    let damage = table_damage::find(text, header, &rows, fields.iter().position(|(name, _)| name == "host"));
+    let damage = table_damage::find(text, header, &rows);
     let end = if damage.is_some() { table_damage::end_of_remains(text, rows.end) } else { rows.end };
     let (place, count) = (header.place.start..end, rows.rows.len() + rows.left_out);
     let rows = node(Value::Sequence(rows.rows.iter().map(row).collect()), place.clone());
     if kind == ViewKind::History {
         return Table { kind, tree: history(&rows), place, rows: count, damage: None };
     }
+    let has_one_site = title.as_ref().is_some_and(|title| title.site.is_some());
+    let damage =
+        damage.or_else(|| table_damage::of_site_filter(&rows, header.position("Site").is_some(), has_one_site));
     let mut entries = vec![entry("members", rows, header.place.clone())];
+    entries.extend(unknown_columns(header.columns.iter().map(|column| string(&column.name, column.place.clone()))));
     let start = title.as_ref().map_or(header.place.start, |title| title.place.start.min(header.place.start));
     entries.extend(title.into_iter().flat_map(Title::entries));
     let place = start.max(from)..below(text, place.end, &mut entries);
@@ -194,17 +218,18 @@ pub(super) fn history(rows: &Node) -> Node {
 /// The fields that the columns show; `Lag` is that of the position before it.
 fn fields(header: &Header) -> Vec<(String, Range<usize>)> {
     let mut position = "";
-    let field = |(index, place): &(usize, Range<usize>)| {
-        let name = match COLUMNS[*index] {
+    let mut fields = Vec::new();
+    for column in &header.columns {
+        let name = match column.name.as_str() {
             "Lag" => [position, "Lag"].concat(),
             name => {
                 position = name.strip_suffix("LSN").unwrap_or(position);
                 name.to_owned()
             }
         };
-        (field_of(&name), place.clone())
-    };
-    header.columns.iter().map(field).collect()
+        fields.push((field_of(&name), column.place.clone()));
+    }
+    fields
 }
 
 /// The field that a column shows, as patronictl finds it.
@@ -265,6 +290,8 @@ struct Title {
     identifier: Option<(String, Range<usize>)>,
     /// The Citus group.
     group: Option<(String, Range<usize>)>,
+    /// The site of all members, if they have the same. The table has no column for it then.
+    site: Option<(String, Range<usize>)>,
     /// Whether patronictl itself printed it without the system identifier.
     omits_identifier: bool,
     /// Whether it says that the DCS has no key `initialize`.
@@ -288,6 +315,12 @@ impl Title {
         let mut widths = text[start..].lines().map(|line| line.trim_end().chars().count());
         let is_intact = widths.next() == widths.next();
         let words = start + outside.len()..mark + MARK.len() - 2;
+        let with_site = outside.strip_suffix(", ").and_then(|it| it.rsplit_once("Site: "));
+        let site = with_site.map(|(_, site)| {
+            let end = words.start - ", ".len();
+            (site.to_owned(), end - site.len()..end)
+        });
+        let outside = with_site.map_or(outside, |(outside, _)| outside);
         let start = start + outside.trim_end_matches(is_separator).len();
         let begin = mark + MARK.len();
         let line = text[begin..part.end].split('\n').next().unwrap_or_default();
@@ -321,6 +354,7 @@ impl Title {
             name: name.map(placed),
             identifier: identifier.map(placed),
             group: group.map(placed),
+            site,
             omits_identifier: is_intact && ends_after_name,
             is_uninitialized: details.is_some_and(|at| line[at..].contains("uninitialized)")),
             words,
@@ -337,6 +371,7 @@ impl Title {
         };
         [entry("cluster", self.name), entry("initialize", self.identifier), entry("group", self.group)]
             .into_iter()
+            .chain([entry("site", self.site)])
             .chain(flags)
             .flatten()
     }
@@ -462,6 +497,8 @@ mod tests {
         check("+ Cluster: demo ----+", r#", "cluster": "demo""#);
         check("+ Cluster: my db (uninitialized) +", r#", "cluster": "my db", "uninitialized": true"#);
         check("+ Citus cluster: demo (group: 0, 73) --+", r#", "cluster": "demo", "initialize": "73", "group": "0""#);
+        check("+ Site: us east, Cluster: demo (73) +", r#", "cluster": "demo", "initialize": "73", "site": "us east""#);
+        check("+ Site: dc1, Citus cluster: demo --+", r#", "cluster": "demo", "site": "dc1""#);
         check("+ Cluster: a-long-name-that-is-c+", "");
         check("The cluster: it is broken", "");
         let below = "+----+\n| Member | Role |\n+ Cluster: demo (73) +\n| a | Leader |\n+----+\n";

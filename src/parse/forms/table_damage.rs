@@ -1,12 +1,17 @@
 //! Finds out whether a part of the table of `patronictl list` is missing. A missing row or tag changes who can take over.
 
+use crate::parse::forms::unbordered::ROLES;
 use crate::parse::table::{Header, Rows, is_rule};
+use crate::parse::tree::Node;
 
 const LINES_CUT: &str =
     "the lines of the table are cut off at the right, so tags and lag may be missing; run patronictl list -f json";
 const END_MISSING: &str =
     "the table ends without its last line, so members may be missing; run patronictl list -f json";
 const ROW_UNREAD: &str = "a row of the table cannot be read, so members are missing; run patronictl list -f json";
+
+const OTHER_SITES_MISSING: &str =
+    "the table shows only one of the sites, so members are missing; run patronictl list without --site";
 
 /// What a filter between patronictl and the paste may have done.
 pub(super) const FILTERED: &str =
@@ -16,7 +21,7 @@ pub(super) const FILTERED: &str =
 const LINES_BELOW: usize = 3;
 
 /// What is missing of the table, in words; `None` if it is whole.
-pub(super) fn find(text: &str, header: &Header, rows: &Rows, host_column: Option<usize>) -> Option<&'static str> {
+pub(super) fn find(text: &str, header: &Header, rows: &Rows) -> Option<&'static str> {
     let body = text[header.place.end..rows.end].lines().skip(1).map(str::trim).filter(|line| !line.is_empty());
     let body: Vec<&str> = body.collect();
     let is_border = |line: &&str| line.starts_with('+') && (is_rule(line) || line.starts_with("+-"));
@@ -37,11 +42,21 @@ pub(super) fn find(text: &str, header: &Header, rows: &Rows, host_column: Option
     if below.any(looks_like_a_row) {
         return Some(ROW_UNREAD);
     }
-    // Role and state follow the host in every release.
-    if host_column.is_some_and(|host| rows.rows.iter().any(|row| row.len() <= host + 2)) {
+    // Every release that shows the host shows the state, too.
+    let lacks_state = |row: &Vec<_>| header.position("State").is_none_or(|state| row.len() <= state);
+    if header.position("Host").is_some() && rows.rows.iter().any(lacks_state) {
         return Some(ROW_UNREAD);
     }
     (has_borders && !is_wrapped && (body.len() < 2 || !body.last().is_some_and(is_border))).then_some(END_MISSING)
+}
+
+/// What `--site` has left out of these rows. patronictl chooses the columns and the title before it filters, so it prints the column
+/// Site only if the members' sites differ, and a site in the title only if there are members.
+pub(super) fn of_site_filter(rows: &Node, has_site_column: bool, has_site_in_title: bool) -> Option<&'static str> {
+    let rows = rows.as_sequence().unwrap_or_default();
+    let sites: Vec<Option<&str>> = rows.iter().map(|row| row.get("site").and_then(Node::as_str)).collect();
+    let are_all_the_same = sites.windows(2).all(|pair| pair[0] == pair[1]);
+    ((has_site_column && are_all_the_same) || (has_site_in_title && rows.is_empty())).then_some(OTHER_SITES_MISSING)
 }
 
 /// Where the lines end that still belong to a damaged table whose readable part ends at this byte.
@@ -62,9 +77,7 @@ pub(super) fn end_of_remains(text: &str, end: usize) -> usize {
 }
 
 fn looks_like_a_row(line: &str) -> bool {
-    let is_role =
-        |cell: &str| matches!(cell.trim(), "Leader" | "Replica" | "Sync Standby" | "Quorum Standby" | "Standby Leader");
-    line.split(['|', '\t']).skip(1).any(is_role)
+    line.split(['|', '\t']).skip(1).any(|cell| ROLES.contains(&cell.trim()))
 }
 
 /// Whether a command sends its output through a program that drops lines or columns.

@@ -3,11 +3,12 @@
 use std::ops::Range;
 
 use crate::parse::python;
-use crate::parse::table::Cell;
+use crate::parse::table::{Cell, is_heading};
 use crate::parse::tree::Value;
 
 /// The roles that patronictl shows, those of two words first.
-const ROLES: [&str; 6] = ["Standby Leader", "Sync Standby", "Quorum Standby", "Leader", "Replica", "Master"];
+pub(crate) const ROLES: [&str; 7] =
+    ["Standby Leader", "Sync Standby", "Quorum Standby", "Leader", "Replica", "Promoted", "Master"];
 
 /// The first words of all states that patronictl shows; a sentence goes on with others.
 const STATES: [&str; 16] = [
@@ -31,14 +32,9 @@ const STATES: [&str; 16] = [
 
 /// The cells of a line by column; `None`: it is no row.
 pub(super) fn cells(columns: &[&str], line: &str) -> Option<Vec<Cell>> {
-    let is_apart = |(at, role): &(usize, &str)| {
-        line[..*at].ends_with([' ', '\t']) && line[at + role.len()..].starts_with([' ', '\t', '\r'])
-    };
-    let role = ROLES.iter().filter_map(|role| Some((line.find(role)?, *role))).find(is_apart);
-    let Some(role) = role.map(|(at, role)| at..at + role.len()) else { return further_tag(columns, line) };
-    let mut before = words(line, 0..role.start);
-    let host = if columns.contains(&"Host") && 1 < before.len() { before.pop() } else { None };
-    let member = before.first()?.start..before.last()?.end;
+    let Some(role) = known_role(line).or_else(|| unknown_role(line)) else { return further_tag(columns, line) };
+    let (left, right) = columns.split_at(columns.iter().position(|column| *column == "Role")?);
+    let mut cells = cells_before_role(left, line, role.start)?;
     let behind = words(line, role.end..line.len());
     let is_state = |word: &&Range<usize>| !is_number(&line[(*word).clone()]) && line[(*word).clone()] != *"unknown";
     let state = behind.iter().take_while(is_state).count();
@@ -46,8 +42,6 @@ pub(super) fn cells(columns: &[&str], line: &str) -> Option<Vec<Cell>> {
     let mut rest = &behind[state..];
     let cell = |column: &&str| {
         let place = match *column {
-            "Member" => Some(member.clone()),
-            "Host" => host.clone(),
             "Role" => Some(role.clone()),
             "State" => behind[..state].last().map(|last| behind[0].start..last.end),
             "Tags" => rest.first().map(|first| first.start..line.trim_end().len()),
@@ -60,7 +54,55 @@ pub(super) fn cells(columns: &[&str], line: &str) -> Option<Vec<Cell>> {
         };
         place.map(|place| cell_at(line, place)).unwrap_or_default()
     };
-    Some(columns.iter().map(cell).collect())
+    cells.extend(right.iter().map(cell));
+    Some(cells)
+}
+
+fn known_role(line: &str) -> Option<Range<usize>> {
+    let is_apart = |role: &Range<usize>| {
+        line[..role.start].ends_with([' ', '\t']) && line[role.end..].starts_with([' ', '\t', '\r'])
+    };
+    ROLES.iter().filter_map(|role| line.find(role).map(|at| at..at + role.len())).find(is_apart)
+}
+
+/// The cell before the state, in a line whose columns are still aligned.
+fn unknown_role(line: &str) -> Option<Range<usize>> {
+    let cells = aligned_cells(line, line.len());
+    let is_state = |cell: &Range<usize>| line[cell.clone()].split(' ').next().is_some_and(is_state_word);
+    let pair = cells.windows(2).skip(1).find(|pair| is_heading(&line[pair[0].clone()]) && is_state(&pair[1]))?;
+    Some(pair[0].clone())
+}
+
+/// The cells of these columns, which end at the byte `end`. The columns before the member, such as Site, can be empty.
+fn cells_before_role(columns: &[&str], line: &str, end: usize) -> Option<Vec<Cell>> {
+    let member = columns.iter().position(|column| *column == "Member")?;
+    let mut cells = vec![Cell::default(); columns.len()];
+    let mut parts = words(line, 0..end);
+    for cell in cells[member + 1..].iter_mut().rev() {
+        if 1 < parts.len() {
+            *cell = cell_at(line, parts.pop()?);
+        }
+    }
+    // Names can contain a blank, so wider gaps are the better borders where the paste has kept them.
+    if line.trim().contains("  ") {
+        parts = aligned_cells(line, parts.last()?.end);
+    }
+    for (index, cell) in cells[..=member].iter_mut().enumerate().rev() {
+        let Some(mut place) = parts.pop() else { break };
+        // A topology puts a plus before a name, and the first column takes all that is left.
+        while let Some(before) = parts.pop_if(|part| index == 0 || line[part.clone()] == *"+") {
+            place.start = before.start;
+        }
+        *cell = cell_at(line, place);
+    }
+    (!cells[member].text.is_empty()).then_some(cells)
+}
+
+/// The parts of a line up to the byte `end` that have more than one blank between them.
+fn aligned_cells(line: &str, end: usize) -> Vec<Range<usize>> {
+    let words = words(line, 0..end);
+    let cells = words.chunk_by(|one, next| line[one.end..next.start] == *" ");
+    cells.filter_map(|cell| Some(cell.first()?.start..cell.last()?.end)).collect()
 }
 
 fn is_state_word(word: &str) -> bool {
@@ -145,5 +187,9 @@ mod tests {
             "pg1|Replica|streaming|4|0/3000060|0|0/3000000|1",
         );
         check(&new, "the Leader is lost", "none");
+        let with_site = ["Site", "Member", "Host", "Role", "State"];
+        check(&with_site, "dc1 + pg1 10.0.0.1 Promoted running", "dc1|+ pg1|10.0.0.1|Promoted|running");
+        check(&with_site, "us east  my pg  10.0.0.1  Leader  running", "us east|my pg|10.0.0.1|Leader|running");
+        check(&with_site, "         pg1    10.0.0.1  Witness  running", "|pg1|10.0.0.1|Witness|running");
     }
 }
