@@ -127,6 +127,7 @@ impl<'m> Attempt<'m> {
         let is_kind_open = self.tried.kind == Some(Kind::Failover) && self.line(REQUESTED).is_none();
         let same_request = agree(&own.candidate(), &other.candidate())
             && agree(&own.leader(), &other.leader())
+            && agree(&own.site, &other.site)
             && (is_kind_open || agree(&self.tried.kind, &tried.kind));
         let same_end = match &tried.answer {
             Some(Response::Patronictl(_)) => false,

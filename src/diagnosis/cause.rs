@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use minijinja::Value;
 
 use crate::decision::prediction::KnownBug;
-use crate::diagnosis::attempt::Attempt;
+use crate::diagnosis::attempt::{Attempt, REQUESTED};
 use crate::diagnosis::cause::ReasonKind::*;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::{Check, Open, Possible, rest_api};
@@ -167,10 +167,14 @@ fn of_line(line: &LogEvent, attempt: &Attempt<'_>, facts: &Facts<'_>) -> Option<
         "patroni.already_leader" => AlreadyLeader.of(attempt.tried.request.candidate()),
         "patroni.other_leader_named" => OtherLeader.of(line.field("named")).with("leader", line.field("leader")),
         "patroni.paused_without_candidate" => PausedWithoutCandidate.of(None),
-        "patroni.no_candidates" if attempt.line(NOT_SYNC).is_none() => NoOtherMember.of(None),
+        "patroni.no_candidates" if attempt.line(NOT_SYNC).is_none() => no_other_member(attempt),
         "patroni.scheduled_action_stale" => Cause::invalid_request(&line.text),
         _ => return None,
     })
+}
+
+fn no_other_member(attempt: &Attempt<'_>) -> Cause {
+    NoOtherMember.of(None).with("site", attempt.tried.request.site.clone())
 }
 
 fn not_synchronous(candidate: Option<&str>, attempt: &Attempt<'_>) -> Cause {
@@ -205,7 +209,9 @@ fn is_quorum_bug(attempt: &Attempt<'_>, facts: &Facts<'_>) -> bool {
         reported.is_some_and(|it| !it.nofailover && !it.watchdog_failed && !it.is_primary)
     };
     let leader = facts.own_release(attempt.leader()).or(facts.stated);
-    attempt.lines.iter().any(is_fit) && leader.is_none_or(KnownBug::refuses_named_candidates)
+    // Only releases without the bug log the site of a request, even if it has none.
+    let may_be_old = attempt.line(REQUESTED).is_none_or(|line| line.field("site").is_none());
+    attempt.lines.iter().any(is_fit) && leader.map_or(may_be_old, KnownBug::refuses_named_candidates)
 }
 
 /// What a refusal of the REST API means.
@@ -220,8 +226,10 @@ pub(super) fn of_answer(body: &str, attempt: &Attempt<'_>) -> Option<Cause> {
         "no auth header received" | "not authenticated" | "Access is denied" | "client certificate required" => {
             AccessDenied.of(None).with("answer", body)
         }
-        _ if body.ends_with("can not find sync_standby") => NoSynchronousStandby.of(None),
-        _ if body.ends_with("cluster does not have members except leader") => NoOtherMember.of(None),
+        _ if body.ends_with("can not find sync_standby") => {
+            NoSynchronousStandby.of(None).with("site", attempt.tried.request.site.clone())
+        }
+        _ if body.ends_with("cluster does not have members except leader") => no_other_member(attempt),
         _ if body.ends_with("no good candidates have been found") => {
             let mut asked = rest_api::asked(attempt).into_iter();
             match asked.find_map(|(name, status)| Some((name, status.limitation().ok()??)))? {

@@ -91,6 +91,11 @@ impl<'a> Facts<'a> {
         i64::try_from(node.local.timeline?).ok()
     }
 
+    /// The site of a member in tables and answers.
+    pub fn site(&self, member: &str) -> Option<&str> {
+        self.world.as_ref()?.nodes.get(member)?.local.site.as_deref()
+    }
+
     /// The leader in tables and answers.
     pub fn leader(&self) -> Option<&str> {
         self.world.as_ref()?.leader()

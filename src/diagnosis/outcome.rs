@@ -24,6 +24,7 @@ pub(super) fn incident(attempt: &Attempt<'_>, history: &History, facts: &Facts<'
     let mut incident = Incident {
         time: attempt.time(),
         candidate: tried.request.candidate().map(str::to_owned),
+        site: tried.request.site.clone().filter(|_| tried.request.candidate().is_none()),
         winner: attempt.winner().map(str::to_owned),
         outcome: Outcome::Unknown,
         evidence: proofs(tried.lines.iter().cloned().chain(lines).collect()),
@@ -61,6 +62,13 @@ pub(super) fn incident(attempt: &Attempt<'_>, history: &History, facts: &Facts<'
         (incident.outcome, incident.winner) = (Outcome::Unknown, successor.map(|term| term.holder.clone()));
         let first = attempt.succession.terms.first().map(|term| term.holder.clone());
         incident.ask_for_log(Possible::Origin, incident.candidate.clone().or(first));
+    }
+    // Patroni promotes a member of another site if the requested one has none that is eligible, and reports a success.
+    let reached_site = incident.winner.as_deref().and_then(|winner| facts.site(winner));
+    let has_missed_site = incident.site.as_deref().zip(reached_site).is_some_and(|(wanted, reached)| wanted != reached);
+    if incident.outcome == Outcome::Accepted && has_missed_site {
+        incident.outcome = Outcome::Failed;
+        incident.ask_for_log(Possible::Origin, incident.winner.clone());
     }
     // After several failed promotions, the evidence has no room for the last ones.
     let end = attempt.lines.last().and_then(|line| line.time).filter(|_| attempt.has_failed_promotion());
@@ -121,6 +129,11 @@ impl Incident {
         let (outcome, winner) = match (names.as_slice(), later) {
             ([winner, _candidate], _) => (Outcome::Failed, *winner),
             ([winner], Some(later)) if later != *winner => (Outcome::Unknown, later),
+            // The request does not say who took over, but the response and the table after it agree on that.
+            ([winner], Some(_)) if self.candidate.is_none() => {
+                (self.outcome, self.winner) = (Outcome::Accepted, Some((*winner).to_owned()));
+                return;
+            }
             _ => return self.outcome = Outcome::Accepted,
         };
         (self.outcome, self.winner) = (outcome, Some(winner.to_owned()));

@@ -242,7 +242,12 @@ impl Search<'_> {
         let member = |(index, name): (usize, &str)| {
             let (role, url) =
                 (if index == 0 { leader_role } else { "replica" }, format!("http://m{index}:8008/patroni"));
-            json!({"name": name, "role": role, "state": "running", "api_url": url, "timeline": 2, "lag": 0})
+            let mut member =
+                json!({"name": name, "role": role, "state": "running", "api_url": url, "timeline": 2, "lag": 0});
+            if let Some(site) = facts.request.site.as_deref().filter(|_| name == candidate) {
+                member["site"] = site.into();
+            }
+            member
         };
         let members: Vec<_> = [leader, candidate, SKETCHED_NAMES[2]].into_iter().enumerate().map(member).collect();
         let inferred = self.cluster.and_then(|cluster| cluster.inferred_releases.as_ref());

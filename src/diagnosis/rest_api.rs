@@ -9,7 +9,7 @@ use crate::decision::view::View;
 use crate::diagnosis::attempt::Attempt;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::History;
-use crate::model::behaviour::Behaviours;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::{
     Answers, Cluster, LocalState, Member, MemberStatus, ReportedTimeline, Restriction, Silence, SyncKey, SyncState,
     Tags,
@@ -26,8 +26,14 @@ pub(super) fn possible_answers(attempt: &Attempt<'_>, history: &History, facts: 
         (asked(attempt), LocalState::default(), Answers::default(), Vec::new());
     asked.iter().for_each(|(name, status)| answers.set(name, status.clone()));
     let now = attempt.time().map_or(0.0, |time| time.seconds());
-    for behaviours in facts.releases_of(attempt.leader()).into_iter().map(Behaviours::of) {
-        for (cluster, config) in &states(attempt, history, behaviours, facts.is_on(&["synchronous_mode"])) {
+    let site = attempt.tried.request.site.as_deref();
+    let releases = facts.releases_of(attempt.leader()).into_iter().map(Behaviours::of);
+    for behaviours in releases.filter(|it| site.is_none() || it.has(Behaviour::Sites)) {
+        let mut states = states(attempt, history, behaviours, facts.is_on(&["synchronous_mode"]));
+        if let Some(site) = site {
+            states = states.iter().flat_map(|state| with_possible_sites(state, site, &asked, facts)).collect();
+        }
+        for (cluster, config) in &states {
             let view = View {
                 name: "",
                 behaviours,
@@ -117,6 +123,25 @@ fn states(
         }
     }
     states
+}
+
+/// A state for each way in which the members can belong to the requested site. Those that were queried do, and the others all or none.
+fn with_possible_sites(
+    (cluster, config): &(Cluster, GlobalConfig),
+    site: &str,
+    asked: &BTreeMap<&str, MemberStatus>,
+    facts: &Facts<'_>,
+) -> [(Cluster, GlobalConfig); 3] {
+    [(false, false), (true, false), (true, true)].map(|(has_leader, has_others)| {
+        let placed = |member: &Member| {
+            let is_leader = cluster.leader.as_ref() == Some(&member.name);
+            let is_assumed_in_site = if is_leader { has_leader } else { has_others };
+            let is_in_site = is_assumed_in_site || asked.contains_key(member.name.as_str());
+            let site = facts.site(&member.name).or(is_in_site.then_some(site));
+            Member { site: site.map(str::to_owned), ..member.clone() }
+        };
+        (Cluster { members: cluster.members.iter().map(placed).collect(), ..cluster.clone() }, config.clone())
+    })
 }
 
 /// The values that `sync_standby` can have had. `None` stands for a mode in which the REST API does not look at it.

@@ -56,8 +56,25 @@ impl Diagnosis {
             incident.action != Action::Join && (incident.is_requested() || incident.winner.is_some() || it.is_harming())
         };
         let may_be_starting = is_table && self.incidents.iter().zip(explanations).any(moves_members);
-        let lasts = |it: &&Problem| !may_be_starting || failed_action(it) != Some(Action::Join) || it.is_broken_now();
+        let is_of_handover = is_table && self.has_table_of_handover(&snapshot.clusters[0]);
+        let may_pass = |it: &Problem| is_of_handover || (may_be_starting && !it.is_broken_now());
+        let lasts = |it: &&Problem| failed_action(it) != Some(Action::Join) || !may_pass(it);
         Some(problems.iter().filter(|it| failed_action(it).is_some()).partition(lasts))
+    }
+
+    /// Whether the list of members is the one that patronictl prints right below its report of a new leader. At that moment, the
+    /// former leader is stopped and no replica streams yet.
+    fn has_table_of_handover(&self, cluster: &ClusterSnapshot) -> bool {
+        // A paste can have an empty line after each line.
+        const MAX_LINES_BETWEEN: usize = 2;
+        let Some((file, table_line)) = cluster.member_list.as_ref().map(|list| &list.place) else { return false };
+        let is_right_above = |line: &Evidence| {
+            self.material.files.get(line.place.file) == Some(file)
+                && (line.place.line..=line.place.line + MAX_LINES_BETWEEN).contains(table_line)
+        };
+        let successes =
+            self.incidents.iter().filter(|it| it.outcome == Outcome::Accepted && it.http_status == Some(200));
+        successes.flat_map(|it| &it.evidence).any(|line| line.text.starts_with("Successfully ") && is_right_above(line))
     }
 
     /// Adds an incident for each kind of failure and member; gives back the bound that is reached, in words.

@@ -20,10 +20,11 @@ pub(crate) fn of_state(
     let is_told = |problem: &Problem| {
         refused.is_some_and(|it| it.candidate.iter().all(|name| problem.names().any(|own| own == name)))
     };
-    let reason = if let Some(it) = problems.iter().find(|it| it.is_broken_now() || it.is_malfunction() && !is_told(it))
-    {
+    let may_pass = |problem: &Problem| passing.iter().any(|it| std::ptr::eq(*it, problem));
+    let lasts = |it: &&Problem| if it.is_broken_now() { !may_pass(it) } else { it.is_malfunction() && !is_told(it) };
+    let reason = if let Some(it) = problems.iter().find(lasts) {
         format!("{} ({}); for the fix, run patrolint status on the same input", it.message, it.code)
-    } else if let Some(it) = passing.iter().find(|it| !is_told(it)) {
+    } else if let Some(it) = passing.iter().find(|it| it.is_broken_now() || !is_told(it)) {
         format!("{} ({}); run patronictl list again to see whether this lasts", it.message, it.code)
     } else {
         return cluster.rest.keys().find_map(|member| cluster.response_doubt(member));

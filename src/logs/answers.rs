@@ -90,8 +90,8 @@ impl LoggedAnswer {
 
 /// What counts in an answer, as it stands there; `…` stands for the rest.
 pub(super) fn essence(body: &str, is_of_member: bool) -> String {
-    const PARTS: [&str; 8] =
-        ["state", "role", "timeline", "nofailover", "failover_priority", "watchdog_failed", "version", "name"];
+    const PARTS: [&str; 9] =
+        ["state", "role", "timeline", "nofailover", "failover_priority", "watchdog_failed", "version", "name", "site"];
     let part = |name: &&str| {
         let start = body.find(&format!("\"{name}\":"))?;
         let length = body[start..].find([',', '}'])?;

@@ -201,6 +201,7 @@ pub fn remedies(incident: &Incident, explanation: &Explanation, target: &Command
             sentences.push("Then try again.".to_owned());
         }
         sentences.extend(ways::risks(way).iter().map(|text| sentence(text)));
+        sentences.extend(ways::rollback(way).map(|rollback| format!("Rollback: {rollback}")));
         if incident.gate == Some(Gate::Race) && !matches!(way.measure, Measure::BringBack(_)) {
             sentences.push(refusal::FENCE_FIRST.to_owned());
         }
@@ -492,7 +493,8 @@ fn leader_change(incident: &Incident, explanation: &Explanation) -> String {
         (Outcome::Failed, _, Some(winner)) => format!("ran into problems, and {winner} became the leader"),
         (Outcome::Failed, _, None) => "failed".to_owned(),
     };
-    format!("{change}{scheduled} {result}.")
+    let site = incident.site.as_ref().map(|site| format!(" (requested site {site})")).unwrap_or_default();
+    format!("{change}{site}{scheduled} {result}.")
 }
 
 fn allows_demotion(explanation: &Explanation) -> bool {

@@ -30,7 +30,7 @@ impl RequestCommand {
         };
         let mut has_whole_request =
             if by_patronictl { line.contains("--force") } else { !request.is_empty() && line.contains('}') };
-        for field in [&mut request.leader, &mut request.candidate, &mut request.scheduled_at] {
+        for field in [&mut request.leader, &mut request.candidate, &mut request.site, &mut request.scheduled_at] {
             // A variable or a placeholder is not the value that was sent.
             has_whole_request &= field.take_if(|value| value.contains(['$', '{', '<'])).is_none();
         }
@@ -115,7 +115,7 @@ pub(super) fn shown(line: &str, vocabulary: &Vocabulary) -> String {
 
 /// Whether an argument is the method, the path, the type or the body of a request for a change of the leader.
 fn is_of_request(argument: &str) -> bool {
-    const FIELDS: [&str; 4] = ["leader", "candidate", "member", "scheduled_at"];
+    const FIELDS: [&str; 5] = ["leader", "candidate", "member", "site", "scheduled_at"];
     let argument = argument.trim_matches(['\'', '"', '`', '\\']);
     let is_host = |host: &str| secrets::hidden(Content::Address, host).is_empty();
     let is_url = |path: &&str| argument.strip_suffix(path).is_some_and(is_host);

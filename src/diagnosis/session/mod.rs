@@ -1,6 +1,7 @@
 //! Attempts in pasted sessions: the command, what it asked for, and the answer.
 
 mod command;
+mod member_table;
 mod reply;
 mod transcript;
 
@@ -8,6 +9,7 @@ use crate::decision::api::{Kind, Request};
 use crate::decision::refusal::Response;
 use crate::diagnosis::Evidence;
 use crate::diagnosis::session::command::RequestCommand;
+use crate::diagnosis::session::member_table::MemberTable;
 use crate::diagnosis::session::reply::PastedReply;
 use crate::input::bounds::MAX_ATTEMPTS;
 use crate::logs::material::{Place, cut};
@@ -52,6 +54,8 @@ pub struct Session {
     open: Option<Tried>,
     /// With the names that commands and answers contain.
     vocabulary: Vocabulary,
+    /// The table whose rows are being read.
+    table: MemberTable,
 }
 
 impl Session {
@@ -143,7 +147,7 @@ impl Session {
 
     fn masked(&mut self, text: &str, request: &Request) -> String {
         let text = prose::mask(text);
-        request.leader.iter().chain(&request.candidate).for_each(|name| self.vocabulary.add(name));
+        request.leader.iter().chain(&request.candidate).chain(&request.site).for_each(|name| self.vocabulary.add(name));
         self.vocabulary.add_named(&text);
         self.vocabulary.known(&text)
     }
@@ -154,12 +158,13 @@ impl Session {
             let lines = vec![evidence(place, start.trim_end_matches([' ', '[']).to_owned())];
             self.open.get_or_insert(Tried { by_patronictl: true, lines, ..Tried::default() }).is_typed = true;
         }
+        let listed_leader = self.table.leader_in(line);
         match (&mut self.open, self.tried.last_mut()) {
-            (Some(open), _) if open.by_patronictl => open.take_dialogue(line),
+            (Some(open), _) if open.by_patronictl => open.take_dialogue(line, listed_leader),
             // The body can still follow.
             (Some(open), _) => open.answer = reply::status_line(line).map(Response::Status).or(open.answer.take()),
             (None, Some(last)) if last.is_typed && last.lines[0].place.file == place.file => {
-                last.later_leader = leader_in_row(line).or(last.later_leader.take());
+                last.later_leader = listed_leader.or(last.later_leader.take());
             }
             (None, _) => {}
         }
@@ -196,6 +201,7 @@ impl Tried {
             && (self.has_answer_within(other) || other.has_answer_within(self))
             && agree(&self.request.leader, &other.request.leader)
             && agree(&self.request.candidate, &other.request.candidate)
+            && agree(&self.request.site, &other.request.site)
             && agree(&self.shown_leader, &other.shown_leader)
             // A success does not answer a request that comes after it.
             && !(other.is_typed && self.answer.as_ref().and_then(Response::status).is_some_and(|status| status < 300))
@@ -222,7 +228,7 @@ impl Tried {
     }
 
     /// Reads what patronictl shows and asks before it sends the request.
-    fn take_dialogue(&mut self, line: &str) {
+    fn take_dialogue(&mut self, line: &str, listed_leader: Option<String>) {
         const MAX_DIALOGUE_BYTES: usize = 16 << 10;
         if self.dialogue.0.len() < MAX_DIALOGUE_BYTES {
             self.dialogue.0.extend([line, "\n"]);
@@ -241,7 +247,7 @@ impl Tried {
         {
             self.shown_leader = leader.split(['?', ' ']).next().map(str::to_owned);
         } else if self.shown_leader.is_none() {
-            self.shown_leader = leader_in_row(line);
+            self.shown_leader = listed_leader;
         }
     }
 }
@@ -249,16 +255,6 @@ impl Tried {
 /// Whether two values are the same, or one of them is not known.
 pub(super) fn agree<T: PartialEq>(one: &Option<T>, other: &Option<T>) -> bool {
     one.is_none() || other.is_none() || one == other
-}
-
-/// The member in a row of patronictl's table, if it is the leader. Its name stands two cells before its role.
-fn leader_in_row(line: &str) -> Option<String> {
-    let cells: Vec<&str> = line.strip_prefix('|')?.split('|').map(str::trim).collect();
-    let role = cells.iter().position(|cell| matches!(*cell, "Leader" | "Standby Leader"))?;
-    // With Citus, each group has a leader.
-    let is_of_group = cells[..role].iter().any(|cell| cell.parse::<u32>().is_ok());
-    let name = cells[role.saturating_sub(2)].trim_start_matches("+ ");
-    (0 < role && !name.is_empty() && !is_of_group).then(|| name.to_owned())
 }
 
 fn evidence(place: Place, text: String) -> Evidence {

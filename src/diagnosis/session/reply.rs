@@ -11,8 +11,8 @@ use crate::decision::refusal::Response;
 
 /// The bodies of the REST API with their statuses. `{kind}` is "switchover" or "failover".
 ///
-/// Source: patroni/api.py, `RestApiHandler.do_POST_failover` and what it calls, 2.0.0 to 4.1.5.
-const BODIES: [(u16, &str); 26] = [
+/// Source: patroni/api.py, `RestApiHandler.do_POST_failover` and what it calls, 2.0.0 to 5.0.0.
+const BODIES: [(u16, &str); 27] = [
     (200, "Successfully switched over to"),
     (200, "Successfully failed over to"),
     (200, "Switched over to"),
@@ -34,6 +34,7 @@ const BODIES: [(u16, &str); 26] = [
     (412, "candidate name does not match with sync_standby"),
     (412, "candidate does not exists"),
     (412, "{kind} is not possible: can not find sync_standby"),
+    (412, "{kind} is not possible: can not find members in site"),
     (412, "{kind} is not possible: cluster does not have members except leader"),
     (412, "{kind} is not possible: no good candidates have been found"),
     (422, "Cannot schedule {kind} in the past"),
@@ -54,9 +55,10 @@ pub(super) struct PastedReply {
 }
 
 impl PastedReply {
-    /// A refusal as patronictl prints it: `Switchover failed, details: 503, Switchover failed`.
+    /// A refusal as patronictl prints it: `Switchover failed, details: 503, Switchover failed`. Since 5.0.0, a timeout has other words.
     pub(super) fn of_patronictl(line: &str) -> Option<Self> {
-        let (before, details) = line.split_once(" failed, details: ")?;
+        let (summary, details) = line.split_once(", details: ")?;
+        let before = summary.strip_suffix(" failed").or_else(|| summary.strip_suffix(" result unknown"))?;
         let kind = KINDS.into_iter().find(|kind| before.to_ascii_lowercase().ends_with(kind.name()))?;
         let status = status_of(details)?;
         let start = before.len() - kind.name().len();
@@ -75,6 +77,13 @@ impl PastedReply {
             end += quoted_name(&line[end..], " ")?;
             end += quoted_name(&line[end..], " instead of ").unwrap_or(0);
             line[start..end].clone_into(body);
+        }
+        if let Response::Http(_, body) = &mut response
+            && body.ends_with(" in site")
+        {
+            let site = line[end..].strip_prefix(' ').and_then(plain_name);
+            end += site.map_or(0, |site| " ".len() + site.len());
+            body.extend([" ", site.unwrap_or("***")]);
         }
         let kind = KINDS.into_iter().find(|kind| text.to_ascii_lowercase().starts_with(kind.name()));
         Some(Self { response, kind, span: start..end })
@@ -125,4 +134,10 @@ fn texts(kind: Kind) -> impl Iterator<Item = (String, Response)> {
 /// The length of these words and a name in quotes at the start of a text.
 fn quoted_name(text: &str, words: &str) -> Option<usize> {
     Some(words.len() + text.strip_prefix(words)?.strip_prefix('"')?.find('"')? + 2)
+}
+
+/// The first word of a text, unless a prompt or something else hangs on it.
+fn plain_name(text: &str) -> Option<&str> {
+    let is_plain = |word: &&str| word.chars().all(|letter| letter.is_alphanumeric() || "_-.".contains(letter));
+    text.split_whitespace().next().filter(|word| text.starts_with(word)).filter(is_plain)
 }

@@ -126,7 +126,7 @@ impl Message {
     /// The message that a line is, with names and numbers of its own; several if they differ only in who says them.
     pub fn within(line: &str) -> Vec<&'static Self> {
         // patronictl puts the status before an answer of the REST API.
-        let answer = line.split_once(" failed, details: ").and_then(|(_, details)| details.split_once(", "));
+        let answer = line.split_once(", details: ").and_then(|(_, details)| details.split_once(", "));
         let lines = log::read_line(answer.map_or(line, |(_, answer)| answer));
         let of_patroni = |line: &log::Line| {
             KnownMessage::find(line.text.trim_start_matches("Error: "), Writer::Program(Program::Patroni))

@@ -34,8 +34,8 @@ const HOST_WORDS: &str = "systemd-logind systemd-shutdown etcdmain etcdserver ra
     remote-0 remap preloaded envdir chpst setgroups dumb-init wal-g barman-cloud-wal-archive nocredentialproviders providers chain \
     readtimeout connecttimeout";
 
-/// What stands before the name of a member, a cluster, a host or a slot in the messages of Patroni, PostgreSQL and their clients.
-const BEFORE_NAME: [&str; 31] = [
+/// What stands before the name of a member, a cluster, a site, a host or a slot in the messages of Patroni, PostgreSQL and their clients.
+const BEFORE_NAME: [&str; 33] = [
     "Lock owner: ",
     "; I am ",
     "I am (",
@@ -43,6 +43,8 @@ const BEFORE_NAME: [&str; 31] = [
     "leader '",
     "leader=",
     "candidate=",
+    " site=",
+    "\"site\": \"",
     "Member ",
     "Got response from ",
     "Request failed to ",

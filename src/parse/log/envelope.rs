@@ -161,7 +161,9 @@ fn inner_message(line: &mut Line, rest: &str) -> String {
             .or_else(|| style::kubernetes_event(line, rest))
             .unwrap_or_else(|| rest.to_owned());
     }
-    let output = rest.strip_prefix("stderr=").or_else(|| rest.strip_prefix("stdout="));
+    // With the option `progress`, Patroni 5.0.0 logs each line of these two programs behind their name.
+    let streamed = ["pg_rewind: ", "pg_basebackup: "].into_iter().filter(|_| line.has_patroni_format);
+    let output = ["stderr=", "stdout="].into_iter().chain(streamed).find_map(|start| rest.strip_prefix(start));
     let Some(output) = output.filter(|output| !output.is_empty()) else { return rest.to_owned() };
     // Patroni logs the output of pg_rewind, and of a crash recovery in single-user mode.
     let mut inner = Line { host: line.host.clone(), time: line.time, ..Line::at(line.number) };

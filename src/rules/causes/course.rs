@@ -10,6 +10,7 @@ use crate::logs::timeline::LogEvent;
 use crate::logs::timing::{ARCHIVER_RETRY, SAME_STEP, SERIES_PAUSE, STREAM_RETRY};
 use crate::parse::log::Program;
 use crate::parse::log::stamp::SECOND;
+use crate::rules::causes::awaited_standbys::AwaitedStandbys;
 use crate::rules::causes::intervals::{TWO_PRIMARIES, is_series};
 use crate::rules::causes::observations::Observations;
 use crate::rules::causes::occurrence::{Ending, Occurrence};
@@ -76,6 +77,7 @@ impl<'c> Course<'c> {
             (None, Some(ending)) => ending,
             _ if self.is_dated && loops.has_silence_between(self.last, i64::MAX) => Ending::Unknown,
             _ if self.own.is_interval || is_out_of_service => Ending::Lasts,
+            _ if self.may_have_standby_again() => Ending::Unknown,
             _ if self.outlasts_restart() => Ending::Unrepaired,
             _ if end.is_some() || self.is_dated && (self.is_quiet() || self.is_overdue() || self.has_returned()) => {
                 Ending::Unknown
@@ -135,7 +137,14 @@ impl<'c> Course<'c> {
         // The logs of the others can show that the next attempt succeeded.
         let has_retried = line.cancels_promotion()
             && line.writer().is_some_and(|it| Some(self.last) < terms.first_proof(it, self.last));
-        end.map(|(time, _)| time).or(has_retried.then_some(self.last))
+        let standby_return = || AwaitedStandbys::of(line, self.observations)?.first_return();
+        end.map(|(time, _)| time).or(has_retried.then_some(self.last)).or_else(standby_return)
+    }
+
+    /// Whether commits waited for standbys that can have returned since without a line in these logs.
+    fn may_have_standby_again(&self) -> bool {
+        let awaited = self.events().next_back().and_then(|line| AwaitedStandbys::of(line, self.observations));
+        awaited.is_some_and(|standbys| !standbys.are_all_absent()) && self.is_late(self.history.timing.late_loop())
     }
 
     /// What all members suffer is over when the one that failed last works again.

@@ -5,6 +5,7 @@
 //! `linking` joins the occurrences and the episodes of `diagnosis`, and `incidents` makes an incident of each group,
 //! with its `downtime` and its `leads`. `decisions` fills in the pages on why Patroni refused a request or promoted nobody.
 
+mod awaited_standbys;
 mod backup_tools;
 mod context;
 mod course;

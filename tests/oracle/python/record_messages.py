@@ -49,6 +49,22 @@ def alternatives(node):
     return [] if text is None else [text]
 
 
+def with_choices(node, choices):
+    """The texts of `TEXT.format(...)` with each value of the arguments that are one of a few texts."""
+    if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == 'format'):
+        return []
+    texts = alternatives(node)
+    for index, argument in enumerate(node.args):
+        values = choices.get(getattr(argument, 'id', ''), ['{}'])
+        texts = [text.replace(f'{{{index}}}', value) for text in texts for value in values]
+    return texts
+
+
+def is_message(text):
+    words = re.findall(r'(?<!\S)[^\s{}]*[A-Za-z]{2,}[^\s{}]*', text)
+    return LEAST_WORDS <= len(words) and LEAST_LETTERS <= sum(map(len, words))
+
+
 def plain(text):
     """A message with `{}` for what is filled in, on one line."""
     text = re.sub(r'%\([a-z_]+\)[a-z]|%[-0-9.]*[a-z]|\{[^{}]*\}', '{}', text.replace('%%', '%'))
@@ -60,12 +76,13 @@ class Messages(ast.NodeVisitor):
 
     def __init__(self, file):
         self.file, self.names, self.found = file, [], []
+        # The variables of patronictl that hold one of two texts.
+        self.choices = {}
 
     def add(self, kind, node):
-        for text in map(plain, alternatives(node)):
-            words = re.findall(r'(?<!\S)[^\s{}]*[A-Za-z]{2,}[^\s{}]*', text)
-            if LEAST_WORDS <= len(words) and LEAST_LETTERS <= sum(map(len, words)):
-                self.found.append((text, kind, f"{self.file} {'.'.join(self.names)}".strip()))
+        texts = list(filter(is_message, map(plain, alternatives(node))))
+        for text in texts or filter(is_message, map(plain, with_choices(node, self.choices))):
+            self.found.append((text, kind, f"{self.file} {'.'.join(self.names)}".strip()))
 
     def visit_FunctionDef(self, node):
         self.names.append(node.name)
@@ -100,6 +117,9 @@ class Messages(ast.NodeVisitor):
     def visit_Assign(self, node):
         # What a variable holds until it is returned or logged.
         names = {getattr(target, 'id', '') for target in node.targets}
+        branches = [node.value.body, node.value.orelse] if isinstance(node.value, ast.IfExp) else []
+        if self.file == 'ctl.py' and branches and all(isinstance(branch, ast.Constant) and branch.value for branch in branches):
+            self.choices |= dict.fromkeys(names, alternatives(node.value))
         kinds = {'ha.py': 'loop', 'api.py': 'rest'}
         if names & {'msg', 'message', 'data', 'ret', 'error'} and self.file in kinds:
             self.add(kinds[self.file], node.value)
