@@ -34,7 +34,7 @@ impl Analysis {
             Some(index) => {
                 for node in &cluster.nodes {
                     let untested = |change| untested_setting(change, &before.clusters[index], node);
-                    rollout.untested.extend(node.changes.iter().filter_map(untested));
+                    rollout.untested.extend(node.changes_of_server().iter().filter_map(untested));
                     for parameter in servers::apply(&mut after.snapshot.clusters[index], node) {
                         rollout.overridden.entry(parameter).or_default().push(node.name.clone());
                     }

@@ -4,14 +4,13 @@ use strum::VariantArray;
 
 use crate::editor::cursor::Cursor;
 use crate::evidence::node::Given;
+use crate::model::config::role::{general_key, holds_parameters};
 use crate::model::config::schema::{self, Document, Key, Kind, Standing};
 use crate::model::postgresql::hba::{MOST_LENIENT_MAJOR, Method, reading_major};
 use crate::model::postgresql::parameter::{self, Context, KNOWN_MAJORS, Parameter};
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
 use crate::report::key_table;
-
-const PARAMETERS: [&str; 2] = ["postgresql", "parameters"];
 
 /// The words of `pg_hba.conf` but for the methods, each with the numbers of the fields that take it.
 const ACCESS: [(&str, &[usize], &str); 12] = [
@@ -49,7 +48,7 @@ impl<'p> Place<'p> {
     /// Below these keys, in a file that holds this configuration.
     pub fn of(path: &'p [&'p str], file: Document) -> Self {
         match path {
-            [.., "pg_hba", "[]"] => Self::Access,
+            [.., list, "[]"] if general_key(list) == "pg_hba" => Self::Access,
             ["bootstrap", "dcs", rest @ ..] | ["spec", "patroni", "dynamicConfiguration", rest @ ..] => {
                 Self::Section(Document::Dynamic, rest)
             }
@@ -64,7 +63,7 @@ impl<'p> Place<'p> {
         };
         let name = cursor.key.unwrap_or(cursor.word);
         let of_patroni = row(document, section, name).filter(|key| !key.path.ends_with('*')).map(key);
-        let of_postgres = Parameter::definitions(name).last().filter(|_| section == PARAMETERS).map(parameter);
+        let of_postgres = Parameter::definitions(name).last().filter(|_| holds_parameters(section)).map(parameter);
         let parts: Vec<String> = of_patroni.into_iter().chain(of_postgres).collect();
         (!parts.is_empty()).then(|| format!("**{name}**\n\n{}", parts.join("\n\n")))
     }
@@ -84,7 +83,7 @@ impl<'p> Place<'p> {
         match (self, cursor.key) {
             _ if cursor.before.contains('#') => Vec::new(),
             (Self::Access, _) => access(cursor, given.postgres),
-            (Self::Section(_, section), Some(name)) if *section == PARAMETERS => {
+            (Self::Section(_, section), Some(name)) if holds_parameters(section) => {
                 let words = match Parameter::find(name, postgres).map(|it| it.kind) {
                     Some(parameter::Kind::Bool) => vec!["on", "off"],
                     Some(parameter::Kind::Enum(words)) => words.to_vec(),
@@ -97,7 +96,7 @@ impl<'p> Place<'p> {
                 };
                 words.into_iter().map(value).collect()
             }
-            (Self::Section(_, section), None) if *section == PARAMETERS => {
+            (Self::Section(_, section), None) if holds_parameters(section) => {
                 let all = Parameter::all(postgres).filter(|it| it.context != Context::Internal);
                 all.map(|it| Proposal { name: it.name, is_key: true, description: parameter(it) }).collect()
             }

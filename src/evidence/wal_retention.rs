@@ -9,6 +9,7 @@ use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::slot_name_from_member_name;
 use crate::model::config::effective::dynamic_alone;
 use crate::model::config::global::GlobalConfig;
+use crate::model::config::role::ServerRole;
 use crate::parse::python;
 use crate::parse::tree::{Node, Value};
 
@@ -65,7 +66,7 @@ impl WalRetention {
         };
         let (of_leader, of_member) = (effective(&leader), effective(&node(member)));
         let parameter = |name: &str, unit| {
-            let setting = of_leader.settings.at(&["postgresql", "parameters", name])?;
+            let setting = of_leader.parameter(of_leader.leader_role(), name)?;
             python::parse_int(setting.content_value()?, unit)
         };
         let kept_mib = parameter("wal_keep_size", Some("MB"))
@@ -85,16 +86,17 @@ impl WalRetention {
         } else {
             SlotLifetime::WithKey(GlobalConfig::read(dynamic.as_mapping(), behaviours).ttl_seconds)
         };
-        let restores = |section| {
-            of_member.settings.at(&["postgresql", section, "restore_command"]).is_some_and(|it| it.is_truthy())
-        };
+        let restore_commands = [
+            of_member.settings.at(&["postgresql", "recovery_conf", "restore_command"]),
+            of_member.parameter(ServerRole::Replica, "restore_command"),
+        ];
         Some(Self {
             slot,
             slot_limit_bytes: parameter("max_slot_wal_keep_size", Some("MB"))
                 .filter(|mib| 0 <= *mib)
                 .map(|mib| mib << 20),
             kept_bytes: kept_mib.unwrap_or(DEFAULT_WAL_KEEP_MIB) << 20,
-            restores: restores("recovery_conf") || restores("parameters"),
+            restores: restore_commands.into_iter().flatten().any(|command| command.is_truthy()),
         })
     }
 }

@@ -249,6 +249,30 @@ pub enum Behaviour {
     PausedStandbyLeaderReturns,
     /// A switchover that takes too long is reported as possibly still in progress.
     UnknownResultIsExplained,
+    /// In strict mode without a standby, the leader keeps the standbys in `/sync`, or names a placeholder instead of `*`.
+    StrictModeKeepsStandbys,
+    /// Each replication connection has to prove that it has every commit before `/sync` names it.
+    StandbysAreAdmitted,
+    /// After `synchronous_standby_names` became stricter, the quorum is lowered only when the standbys have caught up.
+    QuorumCatchUp,
+    /// A new leader in quorum mode does not leave `/sync` alone for one `loop_wait`.
+    QuorumIsKeptFromPromotion,
+    /// The leader changes `synchronous_standby_names` between `FIRST` and `ANY` when only the mode has changed.
+    SyncMethodIsCorrected,
+    /// The leader logs the value of `synchronous_standby_names`, not the standbys that it chose.
+    StandbyNamesAreLogged,
+    /// A new leader sends `POST /wakeup` to the members that are to stream from it.
+    NewLeaderWakesMembers,
+    /// `postgresql.parameters_primary`, `pg_hba_replica` and their like are read.
+    RoleSettings,
+    /// `citus.databases` exists, and a negative `citus.group` is refused.
+    CitusHasSeveralDatabases,
+    /// `ttl` and `loop_wait` are copied into `postgresql`, for the TCP keepalives of its connections.
+    TimingsSetKeepalives,
+    /// `standby_cluster.application_name` exists.
+    StandbyClusterHasApplicationName,
+    /// A node cannot have the name of the placeholder of strict mode.
+    PlaceholderNameIsRefused,
 }
 
 impl Behaviour {
@@ -1115,6 +1139,102 @@ pub const TABLE: &[Row] = &[
         name: "unknown-result-is-explained",
         summary: "the REST API and patronictl report a slow switchover as possibly still in progress, not as failed",
         source: "patroni/api.py, RestApiHandler.poll_failover_result",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::StrictModeKeepsStandbys,
+        name: "strict-mode-keeps-standbys",
+        summary: "in strict mode without a standby, commits wait for the standbys in /sync or for a placeholder, not for any standby",
+        source: "patroni/ha.py, Ha._handle_synchronous_strict_mode",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::StandbysAreAdmitted,
+        name: "standbys-are-admitted",
+        summary: "a standby enters /sync only after the checkpointer has applied synchronous_standby_names and its connection has caught up",
+        source: "patroni/postgresql/sync.py, SyncHandler._process_first_admission",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::QuorumCatchUp,
+        name: "quorum-catch-up",
+        summary: "after synchronous_standby_names became stricter, the leader lowers the quorum only when the standbys have caught up",
+        source: "patroni/quorum.py, quorum_catchup_required",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::QuorumIsKeptFromPromotion,
+        name: "quorum-is-kept-from-promotion",
+        summary: "a new leader in quorum mode maintains /sync in every loop, without a pause of loop_wait after its promotion",
+        source: "patroni/ha.py, Ha.process_sync_replication",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::SyncMethodIsCorrected,
+        name: "sync-method-is-corrected",
+        summary: "the leader changes synchronous_standby_names between FIRST and ANY even if the standbys stay the same",
+        source: "patroni/ha.py, Ha._process_quorum_replication",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::StandbyNamesAreLogged,
+        name: "standby-names-are-logged",
+        summary: "the leader logs each value that it assigns to synchronous_standby_names",
+        source: "patroni/postgresql/sync.py, SyncHandler.set_synchronous_standby_names",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::NewLeaderWakesMembers,
+        name: "new-leader-wakes-members",
+        summary: "a new leader wakes the other members, so they follow it without waiting for their next loop",
+        source: "patroni/ha.py, Ha._notify_new_leader",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::RoleSettings,
+        name: "role-settings",
+        summary: "parameters_primary, pg_hba_replica and their like apply while a member has that role",
+        source: "patroni/config.py, Config.build_effective_postgresql_configuration",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::CitusHasSeveralDatabases,
+        name: "citus-has-several-databases",
+        summary: "citus.databases can replace citus.database, and a negative citus.group makes Patroni ignore the section",
+        source: "patroni/postgresql/mpp/citus.py, Citus.validate_config",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::TimingsSetKeepalives,
+        name: "timings-set-keepalives",
+        summary: "ttl, loop_wait and retry_timeout set the TCP keepalives of connections to other members",
+        source: "patroni/postgresql/config.py, ConfigHandler.keepalive_params",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::StandbyClusterHasApplicationName,
+        name: "standby-cluster-has-application-name",
+        summary: "standby_cluster.application_name is the name under which the standby leader streams",
+        source: "patroni/postgresql/config.py, ConfigHandler.primary_conninfo_params",
+        pull_request: None,
+        releases: &[(v(5, 0, 0), None)],
+    },
+    Row {
+        behaviour: Behaviour::PlaceholderNameIsRefused,
+        name: "placeholder-name-is-refused",
+        summary: "a node does not start if its name is the placeholder of strict mode",
+        source: "patroni/config.py, default_validator",
         pull_request: None,
         releases: &[(v(5, 0, 0), None)],
     },

@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::sync::LazyLock;
 
 use crate::input::source_map::Shown;
+use crate::model::config::role::general_key;
 use crate::model::config::schema::{self, Document, Section};
 use crate::model::postgresql::parameter::{Kind, Parameter};
 use crate::parse::secrets::{
@@ -164,7 +165,7 @@ enum Place {
     Field,
     /// Parameters of PostgreSQL.
     Parameters,
-    /// Options of initdb or pg_basebackup.
+    /// Options of initdb, pg_basebackup or pg_rewind.
     Options,
     /// All values below are of this content.
     Holds(Content),
@@ -197,7 +198,12 @@ impl Place {
                 Some(next) if path(next).ends_with("parameters") || path(next).ends_with("recovery_conf") => {
                     Self::Parameters
                 }
-                Some(next) if matches!(path(next), "bootstrap.initdb" | "postgresql.basebackup") => Self::Options,
+                Some(_) if path(section) == "postgresql" && general_key(name) == "parameters" => Self::Parameters,
+                Some(next)
+                    if matches!(path(next), "bootstrap.initdb" | "postgresql.basebackup" | "postgresql.rewind") =>
+                {
+                    Self::Options
+                }
                 // A scalar where a section of any name may stand is a key in the wrong place.
                 Some(next) if is_scalar && next.is_section() && path(next).ends_with(".*") => Self::misplaced(name),
                 Some(next) if next.is_section() => Self::Known(document, next),
@@ -284,7 +290,7 @@ impl Place {
 /// The fields of Patroni's keys and answers, and the columns of patronictl, at any depth; sorted.
 ///
 /// Source: patroni/ha.py, `Ha.touch_member`; api.py, `RestApiHandler.get_postgresql_status` and `_write_status_response`; utils.py,
-/// `cluster_as_json`; ctl.py, `output_members` and `history`; dcs/__init__.py; 2.0.0 to 4.1.5.
+/// `cluster_as_json`; ctl.py, `output_members` and `history`; dcs/__init__.py; 2.0.0 to 5.0.0.
 const FIELDS: &[&str] = &[
     "api_url",
     "application_name",
@@ -295,6 +301,7 @@ const FIELDS: &[&str] = &[
     "cluster",
     "cluster_unlocked",
     "conn_url",
+    "current_site",
     "database_system_identifier",
     "dcs_last_seen",
     "failsafe_mode_is_active",
@@ -345,6 +352,7 @@ const FIELDS: &[&str] = &[
     "scheduled_switchover",
     "scope",
     "server_version",
+    "site",
     "state",
     "sync_priority",
     "sync_standby",
@@ -354,6 +362,7 @@ const FIELDS: &[&str] = &[
     "timestamp",
     "tl",
     "to",
+    "unknown_columns",
     "usename",
     "version",
     "watchdog_failed",

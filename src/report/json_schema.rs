@@ -100,6 +100,10 @@ fn kind(document: Document, path: &[&str], asked: &Kind, version: PatroniVersion
             json!({ "type": "string", "pattern": "^[^/]+:[0-9]+$" })
         }
         Kind::Address { .. } | Kind::Listen { .. } => json!({ "type": "string", "pattern": "^[^/]+$" }),
+        Kind::Ports => json!({ "anyOf": [
+            { "type": "integer", "minimum": 1, "maximum": 65_535 },
+            { "type": "string", "pattern": "^ *[0-9]+ *(, *[0-9]+ *)*$" },
+        ] }),
         Kind::Addresses => {
             json!({ "anyOf": [{ "type": "string" }, { "type": "array", "items": { "type": "string" } }] })
         }
@@ -144,12 +148,14 @@ fn kind(document: Document, path: &[&str], asked: &Kind, version: PatroniVersion
 
 fn number(asked: &Number) -> Value {
     let mut schema = Map::new();
-    schema.insert("type".to_owned(), if asked.reading == Reading::Float { "number" } else { "integer" }.into());
-    let limits = [("minimum", asked.minimum), ("maximum", asked.maximum), ("multipleOf", asked.multiple_of)];
+    let takes_fractions = matches!(asked.reading, Reading::Float | Reading::Real);
+    schema.insert("type".to_owned(), if takes_fractions { "number" } else { "integer" }.into());
+    let minimum = if asked.excludes_minimum { "exclusiveMinimum" } else { "minimum" };
+    let limits = [(minimum, asked.minimum), ("maximum", asked.maximum), ("multipleOf", asked.multiple_of)];
     for (name, limit) in limits.into_iter().filter_map(|(name, limit)| Some((name, limit?))) {
         schema.insert(name.to_owned(), limit.into());
     }
-    if asked.reading == Reading::AsIs || asked.exact && asked.base_unit.is_none() {
+    if matches!(asked.reading, Reading::AsIs | Reading::Real) || asked.exact && asked.base_unit.is_none() {
         return Value::Object(schema);
     }
     let pattern = match asked.base_unit {

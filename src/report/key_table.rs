@@ -5,10 +5,13 @@ use crate::model::config::schema::{self, Key, Kind, Place, Standing};
 const HEAD: &str = "\
 # Configuration keys
 
-This page lists every key that Patroni 2.0.0 to 4.1.6 reads. `patrolint explain KEY` prints one entry, and `patrolint schema table`
+This page lists every key that any supported version of Patroni reads. `patrolint explain KEY` prints one entry, and `patrolint schema table`
 generates the page.
 
 In a key, `{a,b}` stands for either name, `*` for any name, and `[]` for a list item. If no versions are given, all versions read the key.
+
+A key that ends in `_primary`, `_replica` or `_standby_leader` applies while a member has that role, and wins over the general key even if that is local.
+patrolint checks `pg_hba` for each role, and checks a switchover candidate with the settings that it gets at its promotion.
 ";
 
 /// All keys, by the configuration that they stand in.

@@ -12,7 +12,7 @@ use crate::rules::place;
 use crate::rules::probe_facts;
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 32] = [
+const EVERYWHERE: [&str; 33] = [
     "answers",
     "citus_group",
     "configurations",
@@ -22,6 +22,7 @@ const EVERYWHERE: [&str; 32] = [
     "dcs_servers",
     "dump_lacks",
     "eligible_standbys",
+    "excluded_by_site",
     "failover",
     "failsafe",
     "former_leaders",
@@ -156,7 +157,7 @@ fn unknown_names(page: &Page, names: HashSet<String>) -> impl Iterator<Item = St
 fn unknown_name(page: &Page, name: &str) -> Option<String> {
     // A function brings names of its own, and a known bug its members.
     if page.function.is_some()
-        || page.affects.is_some() && matches!(name, "affected" | "affected_releases" | "fixed_in")
+        || page.affects.is_some() && matches!(name, "affected" | "affected_releases" | "fixed_in" | "workarounds")
     {
         return None;
     }
@@ -166,7 +167,12 @@ fn unknown_name(page: &Page, name: &str) -> Option<String> {
         ("item" | "index", _) if page.items.is_some() => return None,
         ("tool", _) if page.each.contains(&Each::Tools) => return None,
         _ if probe_facts::NAMES.contains(&root) => return None,
-        ("member", _) if !page.each.iter().any(|each| matches!(each, Each::Members | Each::Sql | Each::Hosts)) => {
+        ("member", _)
+            if !page
+                .each
+                .iter()
+                .any(|each| matches!(each, Each::Members | Each::Sql | Each::Promoted | Each::Hosts)) =>
+        {
             return Some("member exists with each: members only".to_owned());
         }
         ("configuration", _) if !page.each.contains(&Each::Configurations) && !page.each.contains(&Each::Dynamics) => {

@@ -8,19 +8,22 @@ use std::sync::{Arc, OnceLock};
 
 use minijinja::Value;
 
+use crate::decision::change::promotion::members_with_roles;
 use crate::decision::quorum::situation::Situation;
+use crate::decision::sketch::{self, ClusterSketch};
 use crate::evidence::deployed::DeployedCluster;
 use crate::evidence::member_record::MemberRecord;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::node_configuration::NodeConfiguration;
+use crate::evidence::operators::Managed;
 use crate::evidence::pins::common_release;
 use crate::evidence::upkeep::replay_backlog_bytes;
 use crate::evidence::world::World;
 use crate::evidence::{AccessFile, ClusterSnapshot, Dcs, LocalConfiguration, ReadFrom, RestAnswer, Snapshot};
 use crate::input::dcs_server::is_certificate_refusal;
-use crate::input::source_map::SourceId;
+use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::behaviour::Behaviours;
-use crate::model::cluster::{Cluster, MemberStatus, Raised};
+use crate::model::cluster::{Cluster, MemberStatus, Raised, site_in};
 use crate::model::config::effective::Effective;
 use crate::model::config::global::{DEFAULT_LOOP_WAIT, DEFAULT_RETRY_TIMEOUT, DEFAULT_TTL, GlobalConfig};
 use crate::model::postgresql::server::Server;
@@ -36,7 +39,7 @@ use crate::rules::page::{Each, Need};
 use crate::rules::probe_facts::ProbeFacts;
 use crate::rules::proxy_facts::{self, DeployedProxy};
 use crate::rules::secret_value;
-use crate::rules::spot::Spot;
+use crate::model::config::spot::Spot;
 
 /// Findings quote a member's state many times. Patroni's own states have a few words.
 const MAX_STATE_BYTES: usize = 200;
@@ -64,6 +67,8 @@ pub struct Scene<'a> {
     is_first: bool,
     /// Whether it is a dynamic configuration or a file of PostgreSQL by itself, to which nothing else belongs.
     pub is_draft: bool,
+    /// Whether its cluster was derived from a sketch, and not observed.
+    pub(super) is_derived: bool,
     /// The clusters of the input by their system identifier, and by whether they are standby clusters.
     relatives: Arc<Relatives<'a>>,
     /// That file of PostgreSQL.
@@ -132,6 +137,8 @@ pub struct Subjects<'a> {
     sql: Vec<Subject<'a>>,
     hosts: Vec<Subject<'a>>,
     tools: Vec<Subject<'a>>,
+    /// The subjects of `sql` as they would be as the leader; `None` if no member has settings for roles.
+    promoted: Option<Vec<Subject<'a>>>,
     /// The files of HAProxy and PgBouncer that are deployed with the nodes.
     pub(super) proxies: Vec<(DeployedProxy<'a>, Subject<'a>)>,
 }
@@ -158,6 +165,7 @@ impl<'a> Subjects<'a> {
             Each::Dynamics => self.stored.as_slice(),
             Each::AccessFiles => self.access_file.as_slice(),
             Each::Sql => &self.sql,
+            Each::Promoted => self.promoted.as_deref().unwrap_or(&self.sql),
             Each::Hosts => &self.hosts,
             Each::Tools => &self.tools,
         }
@@ -280,9 +288,54 @@ impl<'a> Outline<'a> {
         }
         scenes
     }
+
+    /// The outline of a cluster that is described in words, and of which there are no files.
+    pub(super) fn without_files(snapshot: &'a Snapshot) -> Self {
+        Self {
+            snapshot,
+            cluster: None,
+            configurations: Vec::new(),
+            given: Given::default(),
+            is_first: false,
+            is_draft: false,
+            relatives: Arc::default(),
+            access_file: None,
+        }
+    }
+
+    /// The clusters that its files would start; none if the input shows the running cluster.
+    pub(super) fn sketches(&self) -> Vec<ClusterSketch> {
+        let Some(cluster) = self.cluster else {
+            return sketch::files::of_configurations(self.snapshot, &self.configurations, self.release_of_files());
+        };
+        let is_running = |other: &ClusterSnapshot| other.scope == cluster.scope && other.has_own_state();
+        if !self.is_draft || self.snapshot.clusters.iter().any(is_running) {
+            return Vec::new();
+        }
+        let release = cluster.deciding_release(self.given).or(cluster.pinned.patroni);
+        Vec::from_iter(sketch::files::of_resource(self.snapshot, cluster, release))
+    }
+
+    /// The operator's resource that describes its cluster, with the texts that the resource points into.
+    pub(super) fn operator(&self) -> Option<(&'a Managed, &'a SourceMap)> {
+        Some((self.cluster?.managed.as_deref()?, &self.snapshot.sources))
+    }
+
+    /// The release that the user gave, or that the repository pins for all nodes.
+    fn release_of_files(&self) -> Option<PatroniVersion> {
+        let first = self.configurations.first();
+        let of_settings = first.map_or(self.snapshot.settings_versions, |file| file.settings_versions);
+        self.given.patroni.or(of_settings.patroni).or_else(|| common_release(&self.configurations))
+    }
 }
 
 impl<'a> Scene<'a> {
+    /// The scene of a cluster that was derived from a sketch. It is a draft, so its findings void no guarantee.
+    pub(super) fn of_derived(outline: &Outline<'a>, cluster: &'a ClusterSnapshot) -> Self {
+        let outline = Outline { cluster: Some(cluster), is_first: false, is_draft: true, ..outline.clone() };
+        Self { is_derived: true, ..Self::of(&outline) }
+    }
+
     /// Gathers the facts that most rules read.
     pub fn of(outline: &Outline<'a>) -> Self {
         let Outline { snapshot, cluster, configurations, given, is_first, is_draft, relatives, access_file } =
@@ -307,6 +360,7 @@ impl<'a> Scene<'a> {
             given,
             is_first,
             is_draft,
+            is_derived: false,
             relatives,
             access_file,
             base: Value::UNDEFINED,
@@ -326,11 +380,7 @@ impl<'a> Scene<'a> {
         };
         scene.patroni = match cluster {
             Some(cluster) => cluster.deciding_release(given).or(cluster.pinned.patroni),
-            None => {
-                let first = scene.configurations.first();
-                let of_settings = first.map_or(snapshot.settings_versions, |file| file.settings_versions);
-                given.patroni.or(of_settings.patroni).or_else(|| common_release(&scene.configurations))
-            }
+            None => outline.release_of_files(),
         };
         if let Some(dcs) = cluster.and_then(|cluster| cluster.dcs.as_ref()) {
             scene.loaded = Some(Cluster::load(&dcs.keys, Behaviours::of(scene.version())));
@@ -339,7 +389,10 @@ impl<'a> Scene<'a> {
             scene.releases.iter().map(|(_, it)| *it).chain(scene.leader().map(|it| scene.member_version(it)));
         scene.only_release = scene.patroni.filter(|only| releases.into_iter().all(|it| it == Some(*only)));
         scene.members = scene.member_values();
-        scene.probes = cluster.map(|it| ProbeFacts::of(it, &scene.members, given.now)).unwrap_or_default();
+        if let Some(cluster) = cluster.filter(|cluster| !cluster.probes.is_empty()) {
+            let roles = members_with_roles(snapshot, cluster, &scene.configurations, given);
+            scene.probes = ProbeFacts::of(cluster, &scene.members, &roles, given.now);
+        }
         scene.files =
             scene.configurations.iter().map(|configuration| scene.configuration_value(configuration)).collect();
         scene.dynamic = scene.dynamic().map(|dynamic| scene.dynamic_values(dynamic));
@@ -473,6 +526,11 @@ impl<'a> Scene<'a> {
             let subject = self.subject(Some(name), None, self.dynamic());
             Subject { values: extended(&subject.values, self.probes.of_member(name)), ..subject }
         };
+        let of_promoted = |name: &'a String| {
+            let subject = of_member(name);
+            let server = self.probes.promoted.get(name).map(|server| ("sql", server.clone()));
+            Subject { values: extended(&subject.values, server), ..subject }
+        };
         let of_tool = |tool: &Value| {
             let subject = self.subject(None, None, self.dynamic());
             Subject { values: extended(&subject.values, [("tool", tool.clone())]), ..subject }
@@ -486,6 +544,7 @@ impl<'a> Scene<'a> {
         Subjects {
             scene: self,
             sql: self.probes.sql.keys().map(of_member).collect(),
+            promoted: (!self.probes.promoted.is_empty()).then(|| self.probes.sql.keys().map(of_promoted).collect()),
             hosts: self.probes.hosts.keys().map(of_member).collect(),
             tools: self.probes.tools.iter().map(of_tool).collect(),
             proxies: proxy_facts::all(self.snapshot, deployed, self.patroni).into_iter().map(of_proxy).collect(),
@@ -636,8 +695,10 @@ impl<'a> Scene<'a> {
                 ]);
                 put("sync", standbys);
             }
-            if let Some(standbys) = self.eligible_standbys() {
-                put("eligible_standbys", standbys.iter().map(|name| self.member_value(name)).collect());
+            if let Some(situation) = self.synchronous_situation() {
+                let members = |names: Vec<&str>| names.into_iter().map(|name| self.member_value(name)).collect();
+                put("eligible_standbys", members(situation.eligible()));
+                put("excluded_by_site", members(situation.excluded_by_site()));
             }
             let timeline = self.leader().and_then(|leader| self.member_value(leader).get_attr("timeline").ok());
             if let Some(timeline) = timeline.filter(Value::is_integer) {
@@ -647,11 +708,10 @@ impl<'a> Scene<'a> {
         base
     }
 
-    /// The members that the leader's release takes for synchronous standbys, or could take.
-    fn eligible_standbys(&self) -> Option<Vec<String>> {
+    /// Replication as the leader sees it; `None` outside synchronous mode.
+    fn synchronous_situation(&self) -> Option<Situation<'_>> {
         let is_synchronous = self.dynamic.as_ref().is_some_and(|(_, global)| global.synchronous_mode);
-        let situation = Situation::of(is_synchronous.then(|| self.world())??).ok()?;
-        Some(situation.eligible().into_iter().map(str::to_owned).collect())
+        Situation::of(is_synchronous.then(|| self.world())??).ok()
     }
 
     fn configuration_value(&self, configuration: &LocalConfiguration) -> Value {
@@ -708,6 +768,9 @@ impl<'a> Scene<'a> {
             put("contradicted_version", contradicted.map(|lost| lost.value.to_string().into()));
             put("answered_by", node.rest.and_then(RestAnswer::answered_by).map(Value::from));
             put("role", Some(member.role.clone().unwrap_or_default().into()));
+            // An older leader does not read the sites of the others.
+            let site = self.key_json(&key).and_then(|json| site_in(json.get("site")));
+            put("site", Some(site.unwrap_or_default().into()));
             let own = states.get(member.name.as_str()).copied().unwrap_or_default();
             let state = own.state.or(member.state.as_deref());
             let state = state.map(|it| if it.len() <= MAX_STATE_BYTES { it } else { "too long to show" });
@@ -964,7 +1027,7 @@ fn cluster_name<'a>(snapshot: &'a Snapshot, configuration: &'a LocalConfiguratio
 }
 
 /// The names of [`Scene::member_value`].
-pub(super) const MEMBER: [&str; 29] = [
+pub(super) const MEMBER: [&str; 30] = [
     "name",
     "is_leader",
     "key",
@@ -973,6 +1036,7 @@ pub(super) const MEMBER: [&str; 29] = [
     "contradicted_version",
     "answered_by",
     "role",
+    "site",
     "state",
     "replication_state",
     "is_running",
@@ -997,12 +1061,13 @@ pub(super) const MEMBER: [&str; 29] = [
 ];
 
 /// The names of [`effective_value`].
-pub(super) const EFFECTIVE: [&str; 14] = [
+pub(super) const EFFECTIVE: [&str; 15] = [
     "paused",
     "synchronous_mode",
     "quorum_commit_mode",
     "synchronous_mode_strict",
     "synchronous_node_count",
+    "synchronous_cross_site",
     "maximum_lag_on_failover",
     "maximum_lag_on_syncnode",
     "check_timeline",
@@ -1022,6 +1087,7 @@ fn effective_value(global: &GlobalConfig) -> Value {
         ("quorum_commit_mode", global.quorum_commit_mode.into()),
         ("synchronous_mode_strict", global.synchronous_mode_strict.into()),
         ("synchronous_node_count", global.synchronous_node_count.into()),
+        ("synchronous_cross_site", global.synchronous_cross_site.name().into()),
         ("maximum_lag_on_failover", global.maximum_lag_on_failover.into()),
         ("maximum_lag_on_syncnode", global.maximum_lag_on_syncnode.into()),
         ("check_timeline", global.check_timeline.into()),

@@ -163,6 +163,8 @@ pub enum Each {
     AccessFiles,
     /// Every member with SQL evidence, as `sql`.
     Sql,
+    /// Every member with SQL evidence, as `sql`, with the settings that it would have as the leader.
+    Promoted,
     /// Every member with evidence of its host, as `host`.
     Hosts,
     /// Every file or answer of another program, as `tool`.
@@ -177,7 +179,7 @@ impl Each {
 
     /// Whether it is a probe.
     pub fn is_probe(&self) -> bool {
-        matches!(self, Self::Sql | Self::Hosts | Self::Tools)
+        matches!(self, Self::Sql | Self::Promoted | Self::Hosts | Self::Tools)
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use minijinja::Value;
 use serde_json::{Map, Value as Json, json};
 
+use crate::decision::change::promotion::MemberRoles;
 use crate::evidence::ClusterSnapshot;
 use crate::model::network::is_shared_address;
 use crate::parse::probe::Probe;
@@ -16,6 +17,8 @@ pub(super) const NAMES: [&str; 9] = ["host", "hosts", "node", "nodes", "now", "p
 #[derive(Default)]
 pub(super) struct ProbeFacts {
     pub sql: BTreeMap<String, Value>,
+    /// The members with settings for roles, as they would be as the leader.
+    pub promoted: BTreeMap<String, Value>,
     pub hosts: BTreeMap<String, Value>,
     pub tools: Vec<Value>,
     nodes: BTreeMap<String, Value>,
@@ -25,11 +28,13 @@ pub(super) struct ProbeFacts {
 
 impl ProbeFacts {
     /// `members` are the members as expressions see them, and `now` is a time that the user gave.
-    pub(super) fn of(cluster: &ClusterSnapshot, members: &BTreeMap<String, Value>, now: Option<f64>) -> Self {
+    pub(super) fn of(
+        cluster: &ClusterSnapshot,
+        members: &BTreeMap<String, Value>,
+        roles: &BTreeMap<String, MemberRoles>,
+        now: Option<f64>,
+    ) -> Self {
         let probes = &cluster.probes;
-        if probes.is_empty() {
-            return Self::default();
-        }
         let leader = cluster.leader_or_primary();
         let attribute =
             |name: &str, field: &str| members.get(name)?.get_attr(field).ok().filter(|it| !it.is_undefined());
@@ -38,13 +43,21 @@ impl ProbeFacts {
             let is_leader = leader == Some(name);
             json!({"name": name, "is_leader": is_leader, "is_candidate": !is_leader && !nofailover})
         };
-        let of_member = |name: &String, probe: &Probe, more: Json| {
-            (name.clone(), object([Json::Object(probe.sections.clone()), role(name), more]))
+        let of_host =
+            |name: &String, probe: &Probe| (name.clone(), object([Json::Object(probe.sections.clone()), role(name)]));
+        let of_server = |name: &String, probe: &Probe, of_role: Json| {
+            let facts = [Json::Object(probe.sections.clone()), role(name), derived(cluster, name, probe), of_role];
+            (name.clone(), object(facts))
         };
         let sql: BTreeMap<_, _> =
-            probes.sql.iter().map(|(name, probe)| of_member(name, probe, derived(cluster, name, probe))).collect();
-        let hosts: BTreeMap<_, _> =
-            probes.hosts.iter().map(|(name, probe)| of_member(name, probe, Json::Null)).collect();
+            probes.sql.iter().map(|(name, probe)| of_server(name, probe, role_facts(roles.get(name)))).collect();
+        let promoted = roles.iter().map(|(name, member)| {
+            let mut facts = role_facts(Some(member));
+            facts["hba_key"] = member.effective.list_key(member.effective.leader_role(), "pg_hba").into();
+            of_server(name, &member.promoted, facts)
+        });
+        let promoted: BTreeMap<_, _> = promoted.collect();
+        let hosts: BTreeMap<_, _> = probes.hosts.iter().map(|(name, probe)| of_host(name, probe)).collect();
         let node = |name: &String| {
             let version = attribute(name, "version").map(|version| version.to_string());
             Some((name.clone(), object([role(name), addresses(cluster, name)?, json!({"version": version})])))
@@ -59,7 +72,7 @@ impl ProbeFacts {
         ];
         shared.extend(leader.and_then(|name| sql.get(name)).map(|primary| ("primary", primary.clone())));
         shared.extend(now.or(probes.read_at()).or(cluster.taken_at).map(|now| ("now", Value::from(now))));
-        Self { sql, hosts, tools, nodes, shared }
+        Self { sql, promoted, hosts, tools, nodes, shared }
     }
 
     /// What is known of one member.
@@ -67,6 +80,15 @@ impl ProbeFacts {
         let all = [("sql", &self.sql), ("host", &self.hosts), ("node", &self.nodes)];
         all.into_iter().filter_map(move |(key, values)| Some((key, values.get(name)?.clone())))
     }
+}
+
+/// What the settings for roles mean for a member in its present role.
+fn role_facts(member: Option<&MemberRoles>) -> Json {
+    json!({
+        "hba_key": member.map_or("pg_hba", |member| member.effective.list_key(member.role, "pg_hba")),
+        "role_parameters": member.map(MemberRoles::role_parameters).unwrap_or_default(),
+        "promotion_replaces_hba": member.is_some_and(|member| member.replaces_hba),
+    })
 }
 
 fn derived(cluster: &ClusterSnapshot, name: &str, probe: &Probe) -> Json {

@@ -829,3 +829,48 @@ fn the_leader_is_restarted_last() {
     let named = reload("scope", &[("keys.txt", &keys)]);
     assert!(named[0].ends_with("| patronictl edit-config demo -s ttl=31"), "{named:?}");
 }
+
+/// A dump of a cluster of two members with this dynamic configuration.
+fn dump(version: &str, config: &str) -> String {
+    let member = |name, role| {
+        format!(
+            "/service/demo/members/{name}\n{{\"conn_url\": \"postgres://{name}:5432/postgres\", \
+             \"api_url\": \"http://{name}:8008/patroni\", \"state\": \"running\", \"role\": \"{role}\", \"version\": \"{version}\"}}\n"
+        )
+    };
+    format!(
+        "/service/demo/config\n{config}\n/service/demo/leader\npg1\n{}{}",
+        member("pg1", "primary"),
+        member("pg2", "replica")
+    )
+}
+
+/// The report on a change of the dynamic configuration in such a cluster.
+fn report_on_change(test: &str, version: &str, before: &str, after: &str) -> String {
+    let root = crate::support::program::folder(test);
+    let [before, after] = [("before.txt", before), ("after.txt", after)]
+        .map(|(name, config)| crate::support::program::file(&root, name, dump(version, config)));
+    report(&[&before, &after, "--postgres-version", "17"])
+}
+
+#[test]
+fn a_parameter_for_a_role_restarts_only_the_members_in_that_role() {
+    let after = r#"{"ttl": 30, "postgresql": {"parameters_replica": {"shared_buffers": "2GB"}}}"#;
+    insta::assert_snapshot!(report_on_change("diff-role-restart", "5.0.0", r#"{"ttl": 30}"#, after));
+}
+
+#[test]
+fn durability_is_that_of_the_leaders_role() {
+    let report = |test: &str, version: &str, key: &str| {
+        let after = format!(r#"{{"ttl": 30, "postgresql": {{"{key}": {{"synchronous_commit": "off"}}}}}}"#);
+        report_on_change(test, version, r#"{"ttl": 30}"#, &after)
+    };
+    insta::assert_snapshot!(
+        [
+            report("diff-role-primary", "5.0.0", "parameters_primary"),
+            report("diff-role-replica", "5.0.0", "parameters_replica"),
+            report("diff-role-older", "4.1.6", "parameters_primary"),
+        ]
+        .join("\n")
+    );
+}

@@ -16,7 +16,7 @@ use patrolint::parse::tree::Node;
 use serde_json::Value as Json;
 
 /// The behaviours that only merging a node's configuration depends on, no decision.
-pub const OF_CONFIGURATION: [Behaviour; 18] = [
+pub const OF_CONFIGURATION: [Behaviour; 23] = [
     Behaviour::EmptyDefaultsExist,
     Behaviour::ProxyAddressIsLocal,
     Behaviour::CitusExists,
@@ -35,6 +35,11 @@ pub const OF_CONFIGURATION: [Behaviour; 18] = [
     Behaviour::TagsAreCompared,
     Behaviour::TagsAreLookedFor,
     Behaviour::CredentialVariablesStandAlone,
+    Behaviour::RoleSettings,
+    Behaviour::CitusHasSeveralDatabases,
+    Behaviour::TimingsSetKeepalives,
+    Behaviour::StandbyClusterHasApplicationName,
+    Behaviour::PlaceholderNameIsRefused,
 ];
 
 #[test]

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use patrolint::model::config::schema::{Document, Key, Kind, Place, Standing, find, keys};
+use patrolint::model::config::schema::{Document, Key, Kind, Place, Reading, Standing, find, keys};
 use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
 use serde_json::{Value as Json, json};
 
@@ -19,7 +19,6 @@ const OTHER_KINDS: &[(&str, &str)] = &[
     ("bootstrap.dcs.postgresql.parameters.max_replication_slots", "Patroni replaces less than 4 by its default"),
     ("bootstrap.dcs.postgresql.parameters.max_wal_senders", "Patroni replaces less than 3 by its default"),
     ("bootstrap.dcs.postgresql.parameters.max_worker_processes", "Patroni replaces less than 2 by its default"),
-    ("bootstrap.dcs.standby_cluster.port", "there is no port below 1"),
     ("consul.scheme", "there are two protocols"),
     ("etcd.protocol", "there are two protocols"),
     ("etcd3.protocol", "there are two protocols"),
@@ -45,6 +44,14 @@ const COMMON_WORDS: &[(&str, &str)] = &[
     ("ctl.authentication.password", "the word of restapi; patroni/config.py since 3.1.0"),
     ("ctl.auth", "the word of restapi; patroni/config.py since 3.1.0"),
     ("citus.database", "the word of postgresql"),
+    ("etcd|etcd3.verify", "the word of consul; patroni/dcs/etcd.py since 5.0.0"),
+    ("postgresql.rewind", "the word of authentication; patroni/postgresql/rewind.py since 5.0.0"),
+    ("standby_cluster.application_name", "a word of libpq; patroni/config.py since 5.0.0"),
+    ("postgresql.parameters_primary|parameters_replica|parameters_standby_leader", WITH_A_ROLE),
+    ("postgresql.parameters_primary|parameters_replica|parameters_standby_leader.*", WITH_A_ROLE),
+    ("postgresql.pg_hba_primary|pg_hba_replica|pg_hba_standby_leader", WITH_A_ROLE),
+    ("postgresql.pg_ident_primary|pg_ident_replica|pg_ident_standby_leader", WITH_A_ROLE),
+    ("postgresql.pg_hosts_primary|pg_hosts_replica|pg_hosts_standby_leader", WITH_A_ROLE),
     ("log.mode", "the word of watchdog; patroni/log.py since 4.0.0"),
     ("raft.password", "patroni/dcs/raft.py since 2.0.1"),
     ("ignore_slots.[].name", "a common word; with ignore_slots"),
@@ -52,6 +59,8 @@ const COMMON_WORDS: &[(&str, &str)] = &[
     ("ignore_slots.[].database", "a common word; with ignore_slots"),
     ("ignore_slots.[].plugin", "a common word; with ignore_slots"),
 ];
+
+const WITH_A_ROLE: &str = "Patroni puts the name together; patroni/config.py since 5.0.0";
 
 #[derive(Debug)]
 struct Fact {
@@ -126,7 +135,9 @@ fn every_key_of_every_validator_is_in_the_schema() {
         }
         if fact.releases.contains(&newest()) {
             let needs = key.need != patrolint::model::config::schema::Need::Optional;
-            if needs != (fact.fact["need"] == "required") && key.place != Place::Both {
+            // Of the two keys that name the databases of Citus, this one is reported as missing.
+            let is_required = fact.fact["need"] == "required" || fact.name == "citus.database";
+            if needs != is_required && key.place != Place::Both {
                 wrong.push(format!("{}: {:?} and {}", fact.name, key.need, fact.fact["need"]));
             }
         }
@@ -157,6 +168,10 @@ fn agrees(kind: &Kind, asked: &Json) -> bool {
     let name = asked.as_str().unwrap_or_default();
     match kind {
         Kind::Boolean(_) => name == "boolean",
+        Kind::Integer(number) if number.reading == Reading::Real => {
+            *asked == json!({ "real": { "min": number.minimum }, "exclusive": number.excludes_minimum })
+        }
+        Kind::Ports => name == "validate_standby_cluster_port",
         Kind::Integer(number) => {
             let limits = [
                 ("min", number.minimum.map(Json::from)),
@@ -171,12 +186,14 @@ fn agrees(kind: &Kind, asked: &Json) -> bool {
                 && is_exact == number.exact
         }
         Kind::Text | Kind::Name | Kind::Path => {
-            ["string", "directory", "validate_data_dir", "validate_binary_name"].contains(&name)
+            ["string", "directory", "validate_data_dir", "validate_binary_name", "validate_name", "validate_site"]
+                .contains(&name)
         }
         Kind::Enum { values, any_case, .. } => {
             let mut values = values.to_vec();
             values.sort_unstable();
-            asked["enum"] == json!(values) && asked["any_case"] == *any_case || name == "validate_watchdog_mode"
+            asked["enum"] == json!(values) && asked["any_case"] == *any_case
+                || ["validate_watchdog_mode", "validate_sync_cross_site"].contains(&name)
         }
         Kind::Address { .. } => {
             ["validate_host_port", "validate_connect_address", "validate_consul_host"].contains(&name)

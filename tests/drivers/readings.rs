@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use patrolint::input::source_map::{SourceId, SourceMap};
 use patrolint::model::behaviour::Behaviours;
 use patrolint::model::config::effective::{self, Environment, Given};
+use patrolint::model::config::role::ServerRole;
 use patrolint::model::version::PatroniVersion;
 use patrolint::parse::tree::{Node, Value};
 use patrolint::parse::{json, python, yaml};
@@ -94,7 +95,15 @@ pub fn configuration_difference_with(
         let is_yaml_error = refused.is_some() && documents.iter().all(|document| document.as_mapping().is_some());
         let ours = match effective::merged(&given) {
             _ if is_yaml_error => json!({ "raised": "YAMLError" }),
-            Ok(settings) => json!({ "value": sorted(tagged(&settings.value())) }),
+            Ok(settings) => {
+                let mut answer = json!({ "value": sorted(tagged(&settings.value())) });
+                let roles = sections_of_roles(&settings, given.behaviours);
+                // Releases without settings for roles have no such answer, and must come to no other section here.
+                if recorded.get("roles").is_some() || !roles.is_empty() {
+                    answer["roles"] = Json::Object(roles);
+                }
+                answer
+            }
             Err(error) => json!({ "raised": error.class }),
         };
         if !agrees(recorded, &ours) {
@@ -106,6 +115,17 @@ pub fn configuration_difference_with(
         }
     }
     None
+}
+
+/// The section `postgresql` of each role that changes it.
+fn sections_of_roles(merged: &effective::Section, behaviours: Behaviours) -> serde_json::Map<String, Json> {
+    let section = |settings: &effective::Section| settings.get("postgresql").map(|it| sorted(tagged(&it.value())));
+    let roles = ["primary", "replica", "standby_leader"].into_iter().zip(ServerRole::ALL);
+    let sections = roles.filter_map(|(name, role)| {
+        let own = section(&effective::with_role(merged, role, behaviours));
+        (own != section(merged)).then_some((name.to_owned(), own?))
+    });
+    sections.collect()
 }
 
 /// Whether two answers are equal. Of a dictionary whose keys are secrets, and so not shown here, the number of entries counts.

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use crate::decision::change::consequences::{Consequence, consequences, of_settings};
 use crate::decision::change::transition::Transition;
 use crate::decision::change::unknown::compare_origins;
-use crate::decision::change::{Change, Configured, Effect, changes, leave_to_restart, sort};
+use crate::decision::change::{
+    Change, Configured, Effect, changes, changes_in_roles, leave_to_restart, sort, spare_other_roles,
+};
 pub use crate::evidence::checkout::EVERY_NODE;
 use crate::evidence::checkout::{ClusterName, ResourcePair, member_name, node_name, resources};
 use crate::evidence::node::Given;
@@ -16,6 +18,7 @@ use crate::input::source_map::SourceMap;
 use crate::model::behaviour::Behaviours;
 use crate::model::cluster::Raised;
 use crate::model::config::effective::{DynamicUse, Effective, Section, dynamic_alone};
+use crate::model::config::role::ServerRole;
 use crate::model::config::schema::DCS_SECTIONS;
 use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
@@ -67,6 +70,10 @@ pub struct NodeChanges {
     pub changes: Vec<Change>,
     /// What Patroni is started with, before and after.
     pub starts: [Start; 2],
+    /// Whether it is the leader; `None`: the input does not show the leader.
+    is_leader: Option<bool>,
+    /// What changes in its present role, if it has settings for roles.
+    in_role: Option<Vec<Change>>,
     /// What follows from its settings alone.
     consequences: Vec<Consequence>,
     tags: Option<Value>,
@@ -281,6 +288,8 @@ impl NodeChanges {
     /// A node that has no changes yet.
     fn new(name: String, standing: Standing, new: &NodeConfiguration<'_>, starts: [Start; 2]) -> Self {
         Self {
+            is_leader: new.cluster.and_then(ClusterSnapshot::leader).map(|leader| leader == name),
+            in_role: None,
             name,
             standing,
             version: new.version,
@@ -328,8 +337,20 @@ impl NodeChanges {
             let empty = || Section::default().value();
             self.tags = Some(new.settings.get("tags").map_or_else(empty, |tags| tags.value()));
         }
+        if let Some(is_leader) = self.is_leader.filter(|_| old.has_role_settings || new.has_role_settings) {
+            let role = |effective: &Effective| if is_leader { effective.leader_role() } else { ServerRole::Replica };
+            let mut in_role = changes_in_roles((&configured(old), role(old)), (&configured(new), role(new)));
+            in_role.retain(|change| !self.masked.contains(&change.path));
+            spare_other_roles(&mut found, &in_role);
+            self.in_role = Some(in_role);
+        }
         self.consequences = of_settings(old, new);
         self.changes = found;
+    }
+
+    /// The changes that its PostgreSQL gets in its present role, under the general keys.
+    pub(crate) fn changes_of_server(&self) -> &[Change] {
+        self.in_role.as_deref().unwrap_or(&self.changes)
     }
 
     /// Whether it is a few variables without a file or a scope, as an application has them, or a unit that names an unknown file.

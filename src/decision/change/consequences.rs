@@ -3,6 +3,7 @@
 use crate::decision::change::transition::{Demotion, Transition};
 use crate::decision::quorum::margins::Property;
 use crate::model::config::effective::{Effective, Setting};
+use crate::model::config::role::ServerRole;
 use crate::parse::python;
 use crate::parse::tree::Value;
 
@@ -107,10 +108,7 @@ pub(super) fn of_settings(old: &Effective, new: &Effective) -> Vec<Consequence> 
         effective.settings.at(&[name]).is_some_and(|setting| is_true(&setting.value()))
     };
     let turned = |name: &str| Turned::of(is_on(old, name), is_on(new, name));
-    let is_standby = |effective: &Effective| {
-        let source = ["host", "port", "restore_command"];
-        source.iter().any(|name| effective.settings.at(&["standby_cluster", name]).is_some_and(Setting::is_truthy))
-    };
+    let is_standby = |effective: &Effective| effective.leader_role() == ServerRole::StandbyLeader;
     let mut found = Vec::new();
     found.extend(Turned::of(is_standby(old), is_standby(new)).map(Consequence::StandbyCluster));
     if is_standby(new) && !is_standby(old) {
@@ -123,7 +121,7 @@ pub(super) fn of_settings(old: &Effective, new: &Effective) -> Vec<Consequence> 
     found.extend(turned("synchronous_mode_strict").map(Consequence::Strict));
     found.extend(turned("failsafe_mode").map(Consequence::Failsafe));
     for name in ["fsync", "full_page_writes", "synchronous_commit"] {
-        let is_durable = |effective: &Effective| is_durable(effective.settings.at(&["postgresql", "parameters", name]));
+        let is_durable = |effective: &Effective| is_durable(effective.parameter(effective.leader_role(), name));
         let turned = Turned::of(is_durable(old), is_durable(new));
         found.extend(turned.map(|turned| Consequence::Durability(name, turned)));
     }

@@ -5,6 +5,7 @@ pub mod consequences;
 pub(crate) mod observed;
 pub(crate) mod operator;
 pub mod parameters;
+pub(crate) mod promotion;
 pub(crate) mod servers;
 pub mod steps;
 pub mod transition;
@@ -15,8 +16,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use crate::decision::change::parameters::NOT_BELOW_THE_PRIMARYS;
 use crate::decision::change::parameters::parameter;
-use crate::model::behaviour::Releases;
+use crate::model::behaviour::{Behaviour, Behaviours, Releases};
 use crate::model::config::effective::{Because, COPIED, Effective, Layer, Origin, Setting, Unused};
+use crate::model::config::role::{ServerRole, general_key};
 use crate::model::config::schema::{self, Apply, Document, Kind};
 use crate::model::postgresql::server::Server;
 use crate::model::version::PatroniVersion;
@@ -73,6 +75,8 @@ pub enum Remark {
     RestartIn(Vec<(u8, u8)>),
     /// Sessions that are open keep the old value.
     NewSessions,
+    /// It applies only while the member has this role.
+    OnlyInRole(ServerRole),
     /// `bootstrap.dcs` changes, and `/config` does not.
     DynamicStays,
 }
@@ -214,7 +218,7 @@ fn settings(effective: &Effective) -> BTreeMap<Vec<String>, &Setting> {
     own.map(|(mut path, setting)| {
         if let [section, parameters, name] = path.as_mut_slice()
             && section == "postgresql"
-            && parameters == "parameters"
+            && general_key(parameters) == "parameters"
         {
             *name = name.to_lowercase();
         }
@@ -234,7 +238,41 @@ fn change(path: &[String], old: Option<&&Setting>, new: Option<&&Setting>, node:
     let (effect, remark) = effect(path, before.as_ref(), after.as_ref(), place, node);
     let origin = |setting: Option<&&Setting>| setting.map(|setting| setting.origin.clone());
     let (from, to) = (origin(old), origin(new));
+    let role =
+        path.get(1).filter(|_| path[0] == "postgresql" && reads_roles(node)).and_then(|it| ServerRole::of_key(it));
+    let remark = remark.or(role.map(Remark::OnlyInRole));
     Some(Change { path: path.to_vec(), before, after, from, to, place, effect, remark })
+}
+
+fn reads_roles(node: &Configured<'_>) -> bool {
+    Behaviours::of(node.version).has(Behaviour::RoleSettings)
+}
+
+/// What changes for a member's PostgreSQL if it goes from one configuration and role to another, under the general keys.
+pub(crate) fn changes_in_roles(
+    before: (&Configured<'_>, ServerRole),
+    after: (&Configured<'_>, ServerRole),
+) -> Vec<Change> {
+    let (old, new) = (before.0.effective.for_role(before.1), after.0.effective.for_role(after.1));
+    let (old, new) = (
+        Configured { effective: &old, version: before.0.version, postgres: before.0.postgres },
+        Configured { effective: &new, version: after.0.version, postgres: after.0.postgres },
+    );
+    let mut found = changes(&old, &new);
+    found.retain(|change| change.path.get(1).is_none_or(|key| ServerRole::of_key(key).is_none()));
+    found
+}
+
+/// Takes back the restart for each parameter whose value stays the same in the member's present role.
+pub(crate) fn spare_other_roles(changes: &mut [Change], in_role: &[Change]) {
+    for change in changes.iter_mut() {
+        let [_, section, name] = change.path.as_slice() else { continue };
+        let is_felt = in_role.iter().any(|felt| felt.path == ["postgresql", general_key(section), name.as_str()]);
+        if !is_felt && matches!(change.effect, Effect::RestartPostgresql(_) | Effect::Standbys(_)) {
+            change.effect = of_key(Apply::Reload, change.place);
+        }
+    }
+    sort(changes);
 }
 
 /// Whether a node's file now sets what came from `bootstrap.dcs`. A running cluster may have another value, so even the same one is new.
@@ -284,6 +322,11 @@ fn effect(
 ) -> (Effect, Option<Remark>) {
     match path {
         [section, parameters, name] if section == "postgresql" && parameters == "parameters" => {
+            return parameter(name, before, after, place, node);
+        }
+        [section, parameters, name]
+            if section == "postgresql" && general_key(parameters) == "parameters" && reads_roles(node) =>
+        {
             return parameter(name, before, after, place, node);
         }
         [section, recovery, name] if section == "postgresql" && recovery == "recovery_conf" => {

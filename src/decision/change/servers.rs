@@ -23,17 +23,17 @@ pub(super) struct Assignment<'a> {
     pub name: &'a str,
     pub kind: Kind,
     pub value: Option<&'a Value>,
-    needs_restart: bool,
+    pub needs_restart: bool,
 }
 
 /// Applies the changes of one member. Returns the parameters that stay as they are, because `ALTER SYSTEM` overrides them.
 pub(crate) fn apply(cluster: &mut ClusterSnapshot, node: &NodeChanges) -> Vec<String> {
     let mut overridden = Vec::new();
-    for change in node.changes.iter().filter(|change| change.effect < Effect::Bootstrap) {
+    for change in node.changes_of_server().iter().filter(|change| change.effect < Effect::Bootstrap) {
         let assignment = Assignment::of(change, server_of(cluster, node));
         let mut server = cluster.probes.sql.get_mut(&node.name);
         if let Some(server) = server.as_mut().filter(|_| change.path == ["postgresql", "pg_hba"]) {
-            replace_hba(server, change);
+            replace_hba(server, change.after.as_ref(), "postgresql.pg_hba");
         }
         let Some(assignment) = assignment else { continue };
         let mut is_pending = assignment.needs_restart;
@@ -101,7 +101,7 @@ impl<'a> Assignment<'a> {
         }
     }
 
-    fn write(&self, server: &mut Probe, is_pending: bool) {
+    pub(super) fn write(&self, server: &mut Probe, is_pending: bool) {
         let text = self.file_value();
         let first_word = text.as_deref().and_then(|text| text.split_whitespace().next()?.rsplit('/').next());
         let program = first_word.filter(|_| self.name == "archive_command");
@@ -168,15 +168,8 @@ pub(super) fn listed_name(library: &str) -> Option<&str> {
 }
 
 /// Patroni leaves the file alone if the list is empty or gone. PostgreSQL keeps its old rules if a line is invalid, which PTL163 reports.
-fn replace_hba(server: &mut Probe, change: &Change) {
-    let Some(Value::Sequence(items)) = &change.after else { return };
-    let text = Vec::from_iter(items.iter().map(|item| python::str(&item.value))).join("\n");
-    let major = server
-        .field("server", "version_num")
-        .as_u64()
-        .and_then(|it| u8::try_from(it / 10_000).ok())
-        .unwrap_or_default();
-    let lines = crate::parse::hba::lines(&text, hba::dialect(major));
+pub(super) fn replace_hba(server: &mut Probe, list: Option<&Value>, file: &str) {
+    let lines = hba_lines(list, major(server));
     let row = |(index, line): (usize, &crate::parse::hba::Line)| {
         let fields = Vec::from_iter(
             line.fields.iter().map(|field| Vec::from_iter(field.values.iter().map(|it| it.text.as_str()))),
@@ -189,10 +182,12 @@ fn replace_hba(server: &mut Probe, change: &Change) {
             _ => (word(3), None, word(4)?),
         };
         let is_known = !fields[1..3].iter().flatten().any(|name| name.starts_with('@') || name.contains("***"));
-        is_known.then(|| json!({
-            "file": "postgresql.pg_hba", "line": index + 1, "type": word(0), "databases": fields[1], "users": fields[2],
-            "address": address, "netmask": netmask, "method": method,
-        }))
+        is_known.then(|| {
+            json!({
+                "file": file, "line": index + 1, "type": word(0), "databases": fields[1], "users": fields[2],
+                "address": address, "netmask": netmask, "method": method,
+            })
+        })
     };
     if !lines.is_empty() {
         let rows: Option<Json> = lines.iter().enumerate().map(row).collect();
@@ -200,6 +195,16 @@ fn replace_hba(server: &mut Probe, change: &Change) {
         replace(server, "hba", "lines", Some(lines.len().into()));
         replace(server, "hba", "invalid_lines", Some(json!([])));
     }
+}
+
+pub(super) fn hba_lines(list: Option<&Value>, major: u8) -> Vec<crate::parse::hba::Line> {
+    let Some(Value::Sequence(items)) = list else { return Vec::new() };
+    let text = Vec::from_iter(items.iter().map(|item| python::str(&item.value))).join("\n");
+    crate::parse::hba::lines(&text, hba::dialect(major))
+}
+
+pub(super) fn major(server: &Probe) -> u8 {
+    server.field("server", "version_num").as_u64().and_then(|it| u8::try_from(it / 10_000).ok()).unwrap_or_default()
 }
 
 fn fields<'a>(probe: &'a mut Probe, section: &str) -> Option<&'a mut Map<String, Json>> {
@@ -211,7 +216,7 @@ fn rows<'a>(probe: &'a mut Probe, section: &str) -> Option<&'a mut Vec<Json>> {
 }
 
 /// Sets or removes a field of a section that was read.
-fn replace(probe: &mut Probe, section: &str, name: &str, value: Option<Json>) {
+pub(super) fn replace(probe: &mut Probe, section: &str, name: &str, value: Option<Json>) {
     let Some(fields) = fields(probe, section) else { return };
     match value {
         Some(value) => fields.insert(name.to_owned(), value),

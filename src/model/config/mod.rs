@@ -8,7 +8,10 @@ pub mod cross_site;
 pub mod edit;
 pub mod effective;
 pub mod global;
+pub mod home;
 #[cfg(feature = "online")]
 pub mod postgres_access;
+pub mod role;
 pub mod schema;
 pub mod slots;
+pub mod spot;

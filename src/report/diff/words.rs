@@ -160,6 +160,7 @@ pub fn remark(remark: &Remark, sources: &SourceMap) -> String {
             format!("needs a restart on PostgreSQL {}", versions.join(", "))
         }
         Remark::NewSessions => "only for new sessions".to_owned(),
+        Remark::OnlyInRole(role) => format!("only while the member is {}", role.phrase()),
         Remark::DynamicStays => "this does not change the dynamic configuration".to_owned(),
     }
 }

@@ -2,6 +2,7 @@
 
 pub(super) mod addresses;
 mod availability;
+mod citus;
 mod clients;
 mod dcs_endpoints;
 mod dcs_servers;
@@ -13,6 +14,7 @@ mod nodes;
 mod observations;
 mod operators;
 mod parameters;
+mod roles;
 mod safety;
 mod schema;
 mod security;
@@ -69,6 +71,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("dcs_voters", dcs_servers::dcs_voters),
     ("deprecated_keys", schema::releases::deprecated_keys),
     ("different_bootstrap", nodes::different_bootstrap),
+    ("different_citus_databases", citus::different_citus_databases),
     ("different_credentials", nodes::different_credentials),
     ("different_dcs_sections", nodes::different_dcs_sections),
     ("different_endpoints", nodes::different_endpoints),
@@ -178,6 +181,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("trusting_rules", security::hba::trusting_rules),
     ("two_endpoints", nodes::two_endpoints),
     ("type_mismatches", schema::values::type_mismatches),
+    ("unapplied_role_parameters", roles::unapplied_role_parameters),
     ("unbounded_slots", parameters::capacity::unbounded_slots),
     ("unexpected_parameters", parameters::unexpected_parameters),
     ("uninstalled_programs", nodes::uninstalled_programs),

@@ -17,6 +17,7 @@ fn effect(document: Document, path: &[&str]) -> Option<&'static str> {
             "Without a synchronous standby, the primary keeps accepting commits, so a failover can lose them."
         }
         (Document::Dynamic, ["synchronous_node_count"]) => "Commits wait for only one standby.",
+        (Document::Dynamic, ["synchronous_cross_site"]) => "The synchronous standbys can be in any site.",
         (Document::Dynamic, ["failsafe_mode"]) => "If the DCS is down, the primary steps down.",
         (Document::Dynamic, ["check_timeline"]) => "A replica on an old timeline can be promoted.",
         (Document::Dynamic, ["maximum_lag_on_failover"]) => {

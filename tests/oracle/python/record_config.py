@@ -34,11 +34,12 @@ except ImportError:  # Then main() starts this script again, with a Python that 
 HERE = pathlib.Path(__file__).resolve().parent
 TOP = HERE.parents[2]
 TARGET = pathlib.Path(os.environ.get('CARGO_TARGET_DIR') or TOP / 'target')
-RELEASES = ['2.0.0', '2.1.7', '3.0.2', '3.0.4', '3.1.1', '3.2.2', '3.3.11', '4.0.5', '4.0.11', '4.1.5']
+RELEASES = ['2.0.0', '2.1.7', '3.0.2', '3.0.4', '3.1.1', '3.2.2', '3.3.11', '4.0.5', '4.0.11', '4.1.5', '4.1.6']
 
 ODD = [None, '', 0, 1, -1, True, False, 'on', 'off', 'ON', 'x', 1.5, '1.5', '100', ' 100 ', '0x1F', '1e3', '128MB', 16, '16', '16MB', 15, '1GB', 25, 24, 3, 2, 100, [], {}, [1, 'a'],
        {'a': 1}, {'a': {'b': None}}, 'authentication', 'exhibitor', 10 ** 20, 'replica', 'Logical', 'minimal', 'yes', 'no', '10.9', 10.9, float('inf'), datetime.date(2026, 1, 2), '*']
 NAMES = ['pg1', 'node-2', '']
+ROLES = ['primary', 'replica', 'standby_leader']
 PARAMETERS = ['listen_addresses', 'port', 'cluster_name', 'wal_level', 'hot_standby', 'max_connections', 'max_wal_senders', 'wal_keep_segments', 'wal_keep_size', 'max_prepared_transactions', 'max_locks_per_transaction',
               'track_commit_timestamp', 'max_replication_slots', 'max_worker_processes', 'wal_log_hints', 'shared_buffers', 'work_mem', 'Max_Connections', 'WORK_MEM', 'archive_command', 'synchronous_commit']
 POSTGRESQL = ['listen', 'connect_address', 'proxy_address', 'config_dir', 'data_dir', 'pgpass', 'bin_dir', 'use_slots', 'use_pg_rewind', 'pg_hba', 'create_replica_methods', 'callbacks', 'name', 'scope', 'retry_timeout', 'citus', 'remove_data_directory_on_rewind_failure']
@@ -47,10 +48,10 @@ DYNAMIC = ['ttl', 'loop_wait', 'retry_timeout', 'maximum_lag_on_failover', 'maxi
 CONNECTION = ['username', 'password', 'sslmode', 'sslcert', 'sslkey', 'sslpassword', 'sslrootcert', 'sslcrl', 'sslcrldir', 'gssencmode', 'channel_binding', 'sslnegotiation', 'options', 'dbname']
 SUFFIXES = ('HOST HOSTS PORT USE_PROXIES PROTOCOL SRV SRV_SUFFIX URL PROXY CACERT CERT KEY VERIFY TOKEN CHECKS DC CONSISTENCY REGISTER_SERVICE SERVICE_CHECK_INTERVAL SERVICE_CHECK_TLS_SERVER_NAME SERVICE_TAGS NAMESPACE CONTEXT USE_ENDPOINTS '
             'SCOPE_LABEL ROLE_LABEL POD_IP PORTS LABELS BYPASS_API_SERVICE RETRIABLE_HTTP_CODES KEY_PASSWORD USE_SSL SET_ACLS GROUP DATABASE LEADER_LABEL_VALUE FOLLOWER_LABEL_VALUE STANDBY_LEADER_LABEL_VALUE TMP_ROLE_LABEL AUTH_DATA BOOTSTRAP_LABELS '
-            'SCHEME USERNAME PASSWORD OPTIONS OTHER').split()
+            'SCHEME USERNAME PASSWORD DATABASES VERIFY_HOSTNAME HOSTNAME_CHECKS_COMMON_NAME OPTIONS OTHER').split()
 VARIABLES = ('NAME NAMESPACE SCOPE THREAD_POOL_SIZE THREAD_STACK_SIZE LOGLEVEL LOGFORMAT LOG_DATEFMT RESTAPI_LISTEN RESTAPI_CONNECT_ADDRESS RESTAPI_CERTFILE RESTAPI_KEYFILE RESTAPI_KEYFILE_PASSWORD RESTAPI_CAFILE RESTAPI_CIPHERS '
              'RESTAPI_VERIFY_CLIENT RESTAPI_HTTP_EXTRA_HEADERS RESTAPI_HTTPS_EXTRA_HEADERS RESTAPI_ALLOWLIST RESTAPI_ALLOWLIST_INCLUDE_MEMBERS RESTAPI_REQUEST_QUEUE_SIZE RESTAPI_SERVER_TOKENS RESTAPI_USERNAME RESTAPI_PASSWORD '
-             'RESTAPI_THREAD_POOL_SIZE RESTAPI_HANDSHAKE_TIMEOUT RESTAPI_REQUEST_TIMEOUT '
+             'RESTAPI_THREAD_POOL_SIZE RESTAPI_HANDSHAKE_TIMEOUT RESTAPI_REQUEST_TIMEOUT SITE CITUS_DATABASES RAFT_MIN_TIMEOUT RAFT_CONNECTION_RETRY_TIME '
              'CTL_INSECURE CTL_CACERT CTL_CERTFILE CTL_KEYFILE CTL_KEYFILE_PASSWORD CTL_USERNAME CTL_PASSWORD POSTGRESQL_LISTEN POSTGRESQL_CONNECT_ADDRESS POSTGRESQL_PROXY_ADDRESS POSTGRESQL_CONFIG_DIR POSTGRESQL_DATA_DIR '
              'POSTGRESQL_PGPASS POSTGRESQL_BIN_DIR POSTGRESQL_BIN_PG_CTL POSTGRESQL_BIN_PG_REWIND POSTGRESQL_BIN_POSTGRES LOG_TYPE LOG_LEVEL LOG_TRACEBACK_LEVEL LOG_FORMAT LOG_DATEFORMAT LOG_STATIC_FIELDS LOG_MAX_QUEUE_SIZE LOG_DIR '
              'LOG_MODE LOG_FILE_SIZE LOG_FILE_NUM LOG_LOGGERS LOG_DEDUPLICATE_HEARTBEAT_LOGS RAFT_DATA_DIR RAFT_SELF_ADDR RAFT_PARTNER_ADDRS RAFT_PASSWORD RAFT_BIND_ADDR ADMIN_PASSWORD ADMIN_OPTIONS app_PASSWORD app_OPTIONS PASSWORD').split()
@@ -84,6 +85,11 @@ def postgresql(rng, bad):
         config['parameters'] = odd(rng) if rng.random() < bad / 4 else parameters(rng)
     if rng.random() < 0.6:
         config['authentication'] = odd(rng) if rng.random() < bad / 4 else authentication(rng)
+    for role in ROLES:
+        if rng.random() < 0.15:
+            config['parameters_' + role] = odd(rng) if rng.random() < bad else parameters(rng)
+        if rng.random() < 0.15:
+            config[rng.choice(['pg_hba_', 'pg_ident_', 'pg_hosts_']) + role] = odd(rng) if rng.random() < 0.3 else [role]
     for old in ('superuser', 'replication', 'pg_rewind'):
         if rng.random() < 0.15:
             config[old] = odd(rng) if rng.random() < bad / 4 else user(rng)
@@ -105,7 +111,7 @@ def dynamic(rng, bad):
     if rng.random() < 0.6:
         config['postgresql'] = odd(rng) if rng.random() < bad / 4 else postgresql(rng, bad)
     if rng.random() < 0.3:
-        config['standby_cluster'] = odd(rng) if rng.random() < bad / 4 else {key: odd(rng) for key in ('host', 'port', 'restore_command', 'create_replica_methods', 'other') if rng.random() < 0.5}
+        config['standby_cluster'] = odd(rng) if rng.random() < bad / 4 else {key: odd(rng) for key in ('host', 'port', 'restore_command', 'create_replica_methods', 'application_name', 'other') if rng.random() < 0.5}
     return config
 
 
@@ -114,6 +120,10 @@ def local(rng, bad):
     for name in ('scope', 'namespace', 'name'):
         if rng.random() < 0.8:
             config[name] = odd(rng) if rng.random() < bad else rng.choice(['demo', 'pg1'])
+    if rng.random() < 0.02:
+        config['name'] = '__patroni_strict_sync_replica_placeholder__'
+    if rng.random() < 0.3:
+        config['site'] = odd(rng) if rng.random() < bad else 'dc1'
     for name in ('restapi', 'ctl'):
         if rng.random() < 0.5:
             section = {key: odd(rng) for key in ('listen', 'connect_address', 'allowlist', 'verify_client', 'insecure', 'auth', 'certfile') if rng.random() < 0.4}
@@ -127,7 +137,10 @@ def local(rng, bad):
         if rng.random() < 0.4:
             config[name] = odd(rng) if rng.random() < bad else {key: odd(rng) for key in ('level', 'nofailover', 'mode', 'initdb', 'users', 'format', 'group', 'database') if rng.random() < 0.4}
     if rng.random() < 0.3:
-        config['citus'] = {'group': rng.choice([0, 1, True, '0']), 'database': rng.choice(['citus', 'citus', 5])}
+        config['citus'] = {'group': rng.choice([0, 0, 1, -1, True, '0'])}
+        for name, values in (('database', ['citus', 'citus', 5]), ('databases', [['a', 'b'], ['a'], [], ['a', 1], 'a'])):
+            if rng.random() < 0.6:
+                config['citus'][name] = rng.choice(values)
     if rng.random() < 0.4:
         config['bootstrap'] = {'dcs': odd(rng) if rng.random() < bad else dynamic(rng, bad), 'initdb': ['encoding: UTF8']}
     if rng.random() < 0.8:
@@ -201,6 +214,15 @@ def tagged(value):
     return {'map': sorted(([tagged(key), tagged(item)] for key, item in value.items()), key=lambda pair: json.dumps(pair[0]))}
 
 
+def by_role(config) -> dict:
+    """The section `postgresql` of each role, in releases that have settings for roles."""
+    if not hasattr(config, 'build_effective_postgresql_configuration'):
+        return {}
+    from patroni.postgresql.misc import PostgresqlRole
+    sections = {role: tagged(config.build_effective_postgresql_configuration(PostgresqlRole(role))) for role in ROLES}
+    return {'roles': {role: section for role, section in sections.items() if section != tagged(config['postgresql'])}}
+
+
 def answer(config_class, made):
     for name in [name for name in os.environ if name.startswith('PATRONI_')]:
         del os.environ[name]
@@ -216,7 +238,7 @@ def answer(config_class, made):
             config = config_class(path)
             if made['dynamic'] is not None:
                 config.set_dynamic_configuration(json.loads(made['dynamic']))
-            return {'value': tagged(config.copy())}
+            return {'value': tagged(config.copy()), **by_role(config)}
         except Exception as error:
             is_yaml = isinstance(error, yaml.YAMLError)
             return {'raised': 'YAMLError' if is_yaml else type(error).__name__}

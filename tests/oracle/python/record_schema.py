@@ -42,6 +42,8 @@ def one_release():
         if name == 'IntValidator':
             exact = getattr(check, 'expected_type', None) is int
             return {'integer': number(check), 'exact': exact}
+        if name == 'RealValidator':
+            return {'real': number(check), 'exclusive': check.exclusive_min}
         if name == 'EnumValidator':
             return {'enum': sorted(check.allowed_values), 'any_case': type(check.allowed_values) is not set}
         if isinstance(check, dict):
@@ -53,8 +55,8 @@ def one_release():
     def walk(schema, path):
         for key, check in schema.items():
             mark = type(key).__name__
-            names = key.args if mark in ('Or', 'AtMostOne') else [getattr(key, 'name', key)]
-            need = {'Or': 'one', 'str': 'required', 'AtMostOne': 'exclusive'}.get(mark, 'optional')
+            names = key.args if mark in ('Or', 'AtMostOne', 'ExactlyOne') else [getattr(key, 'name', key)]
+            need = {'Or': 'one', 'ExactlyOne': 'one', 'str': 'required', 'AtMostOne': 'exclusive'}.get(mark, 'optional')
             for name in names:
                 below = check._schema.get(name) if type(check).__name__ == 'Case' else check
                 if below is None:  # Before 2.1.0 the validator fails with an exception on etcd3 and raft.
@@ -95,7 +97,7 @@ def one_release():
     suffixes = set(re.findall(r"'([A-Z_]+)'", source.split('(HOSTS?|PORT|..)')[1].split(') and name')[0]))
     # The section's name is free in these; PATRONI_*_HOST stands for that of every DCS.
     names = taken | {'PATRONI_ZOOKEEPER_' + suffix for suffix in suffixes}
-    names |= {'PATRONI_CITUS_GROUP', 'PATRONI_CITUS_DATABASE'}
+    names |= {'PATRONI_CITUS_GROUP', 'PATRONI_CITUS_DATABASE', 'PATRONI_CITUS_DATABASES'}
     names |= {'PATRONI_%s_%s' % (name, field) for name in ('ETCD', 'ETCD3') for field in ('USERNAME', 'PASSWORD')}
     for name in sorted(names):
         # Credentials of etcd count only beside another variable of it.

@@ -56,7 +56,7 @@ validator.BinDirectory.validate = lambda *_: iter(())
 validator.os.path.exists = lambda path: False
 
 COMMON = {
-    'name': 'pg1', 'scope': 'demo', 'thread_pool_size': 5, 'thread_stack_size': 524288,
+    'name': 'pg1', 'scope': 'demo', 'site': 'dc1', 'thread_pool_size': 5, 'thread_stack_size': 524288,
     'log': {
         'type': 'json', 'level': 'INFO', 'traceback_level': 'ERROR', 'format': ['message', {'asctime': 'time'}], 'dateformat': 'x',
         'static_fields': {'app': 'patroni'}, 'max_queue_size': 1000, 'dir': '/var/log', 'file_num': 4, 'file_size': 25000000,
@@ -73,13 +73,14 @@ COMMON = {
         'dcs': {
             'ttl': 30, 'loop_wait': 10, 'retry_timeout': 10, 'maximum_lag_on_failover': 1048576, 'maximum_lag_on_syncnode': -1,
             'member_slots_ttl': '30min', 'primary_start_timeout': 300, 'primary_stop_timeout': 0, 'synchronous_mode': True,
-            'synchronous_mode_strict': False, 'synchronous_node_count': 1,
+            'synchronous_mode_strict': False, 'synchronous_node_count': 1, 'synchronous_cross_site': 'any',
+            'manage_synchronized_standby_slots': True,
             'postgresql': {
                 'parameters': {'max_connections': 100, 'max_locks_per_transaction': 64, 'max_prepared_transactions': 0,
                                'max_replication_slots': 10, 'max_wal_senders': 10, 'max_worker_processes': 8},
                 'use_pg_rewind': True, 'pg_hba': ['local all all peer'], 'pg_ident': ['a b c'], 'pg_ctl_timeout': 60, 'use_slots': True,
             },
-            'standby_cluster': {'host': 'h', 'port': 5432, 'restore_command': 'cp', 'primary_slot_name': 's',
+            'standby_cluster': {'host': 'h', 'port': 5432, 'restore_command': 'cp', 'primary_slot_name': 's', 'application_name': 'a',
                                 'create_replica_methods': ['basebackup'], 'archive_cleanup_command': 'rm', 'recovery_min_apply_delay': '1h'},
         },
         'initdb': ['data-checksums', {'encoding': 'UTF8'}], 'method': 'initdb',
@@ -92,13 +93,14 @@ COMMON = {
         'data_dir': '/data', 'bin_dir': '/bin',
         'bin_name': {name: name for name in ('pg_ctl', 'initdb', 'pg_controldata', 'pg_basebackup', 'postgres', 'pg_isready', 'pg_rewind')},
         'parameters': {'unix_socket_directories': '/tmp'}, 'pg_hba': ['local all all peer'], 'pg_ident': ['a b c'], 'pg_ctl_timeout': 60,
-        'use_pg_rewind': True,
+        'use_pg_rewind': True, 'rewind': ['progress'], 'basebackup': [{'max-rate': '100M'}],
     },
     'watchdog': {'mode': 'automatic', 'device': '/dev/watchdog', 'safety_margin': 5},
     'tags': {'failover_priority': 1, 'clonefrom': True, 'noloadbalance': True, 'replicatefrom': 'pg2', 'sync_priority': 1, 'nostream': False},
 }
 ETCD = {'host': 'h:2379', 'hosts': ['h:2379'], 'srv': 's', 'srv_suffix': 'x', 'url': 'http://h:2379', 'proxy': 'http://h:2379', 'protocol': 'http',
-        'username': 'u', 'password': 'p', 'cacert': '/ca', 'cert': '/cert', 'key': '/key'}
+        'username': 'u', 'password': 'p', 'cacert': '/ca', 'cert': '/cert', 'key': '/key', 'verify': True, 'verify_hostname': True,
+        'hostname_checks_common_name': False}
 DCS = {
     'etcd3': ETCD,
     'etcd': ETCD,
@@ -106,7 +108,8 @@ DCS = {
                'key': '/key', 'dc': 'd', 'checks': ['c'], 'register_service': True, 'service_tags': ['t'], 'service_check_interval': '5s',
                'service_check_tls_server_name': 'n', 'consistency': 'stale'},
     'exhibitor': {'hosts': ['h'], 'port': 8181, 'poll_interval': 300},
-    'raft': {'self_addr': '10.0.0.1:2222', 'bind_addr': '0.0.0.0:2222', 'partner_addrs': ['10.0.0.2:2222'], 'data_dir': '/raft', 'password': 'p'},
+    'raft': {'self_addr': '10.0.0.1:2222', 'bind_addr': '0.0.0.0:2222', 'partner_addrs': ['10.0.0.2:2222'], 'data_dir': '/raft', 'password': 'p',
+             'min_timeout': 0.4, 'connection_retry_time': 5},
     'zookeeper': {'hosts': 'h:2181,i:2181', 'use_ssl': True, 'cacert': '/ca', 'cert': '/cert', 'key': '/key', 'key_password': 'x', 'verify': True,
                   'set_acls': {'CN=a': ['ALL']}, 'auth_data': {'digest': 'a:b'}},
     'kubernetes': {'labels': {'app': 'x'}, 'bypass_api_service': True, 'namespace': 'n', 'scope_label': 's', 'role_label': 'r',
@@ -176,6 +179,8 @@ def main():
     cases += [('minimal', [[['tags'], {'nofailover': value}]]) for value in VALUES] + [('minimal', [[['tags'], {'nosync': value}]]) for value in VALUES]
     cases += [('minimal', [[['bootstrap'], value]]) for value in ({}, {'dcs': {}}, {'dcs': {'synchronous_mode': 'quorum'}}, {'initdb': ['a']})]
     cases.append(('minimal', [[['etcd3']]]))
+    cases += [('minimal', [[['citus'], {'group': 0, 'databases': value}]]) for value in VALUES] + [('etcd3', [[['citus', 'databases'], ['a']]])]
+    cases += [('etcd3', [[['bootstrap', 'dcs', 'standby_cluster', 'port'], value]]) for value in ('5432,5433', '5432, 5433', '5432,0', '5432,')]
     # Two or three mistakes at once, in places that do not contain each other.
     single = [case for case in cases if case[0] == 'etcd3']
     for _ in range(300):

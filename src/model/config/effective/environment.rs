@@ -422,6 +422,7 @@ impl<'a> Reader<'a, '_> {
             VariableKind::Text => Some(as_text()),
             VariableKind::Bool => python::parse_bool(&as_text()).map(Value::Bool),
             VariableKind::Int => python::parse_int(&as_text(), None).map(Value::Int),
+            VariableKind::Real => python::parse_real(&as_text(), None).map(Value::Float),
             VariableKind::List => list(),
             VariableKind::Mapping if python::strip(text).starts_with('{') => parse(text),
             VariableKind::Mapping => parse(&format!("{{{text}}}")),

@@ -17,11 +17,12 @@ const LOCAL_POSTGRESQL: [&str; 5] = ["connect_address", "listen", "data_dir", "p
 const MORE_LOCAL_POSTGRESQL: [&str; 2] = ["proxy_address", "config_dir"];
 
 /// Settings of `standby_cluster` that Patroni reads.
-const STANDBY_CLUSTER: [&str; 7] = [
+const STANDBY_CLUSTER: [&str; 8] = [
     "create_replica_methods",
     "host",
     "port",
     "primary_slot_name",
+    "application_name",
     "restore_command",
     "archive_cleanup_command",
     "recovery_min_apply_delay",
@@ -29,21 +30,20 @@ const STANDBY_CLUSTER: [&str; 7] = [
 
 /// Settings that Patroni copies into `postgresql`.
 ///
-/// Source: patroni/config.py, `Config._build_effective_configuration`, 2.0.0 to 4.1.5.
-pub const COPIED: [&str; 8] = [
+/// Source: patroni/config.py, `Config._build_effective_configuration`, 2.0.0 to 5.0.0.
+pub const COPIED: [&str; 11] = [
     "name",
     "scope",
+    "ttl",
+    "loop_wait",
     "retry_timeout",
     "synchronous_mode",
     "synchronous_mode_strict",
     "synchronous_node_count",
     "maximum_lag_on_syncnode",
     "citus",
+    "site",
 ];
-
-/// Those of [`COPIED`] that releases with lenient limits do not copy.
-const COPIED_BY_STRICT_READERS: [&str; 4] =
-    ["synchronous_mode", "synchronous_mode_strict", "synchronous_node_count", "maximum_lag_on_syncnode"];
 
 /// Takes notes while Patroni's way is followed.
 pub(super) struct Merger {
@@ -165,7 +165,7 @@ impl Merger {
         let has = |behaviour| self.behaviours.has(behaviour);
         let mut config = self.own_defaults();
         let mut standby_cluster = Section::default();
-        for name in STANDBY_CLUSTER {
+        for name in STANDBY_CLUSTER.into_iter().filter(|name| self.reads_in_standby_cluster(name)) {
             standby_cluster.set(name, Setting::default_value(Value::String(String::new().into())));
         }
         config.set("standby_cluster", section(standby_cluster));
@@ -187,6 +187,13 @@ impl Merger {
         postgresql.set("parameters", section(parameters));
         config.set("postgresql", section(postgresql));
         config
+    }
+
+    fn reads_in_standby_cluster(&self, name: &str) -> bool {
+        match name {
+            "application_name" => self.behaviours.has(Behaviour::StandbyClusterHasApplicationName),
+            _ => STANDBY_CLUSTER.contains(&name),
+        }
     }
 
     /// The dynamic configuration over the defaults.
@@ -220,7 +227,7 @@ impl Merger {
                     let Some(given) = section_or_empty(setting)? else { continue };
                     for (key, value) in given.iter() {
                         match key {
-                            Value::String(name) if STANDBY_CLUSTER.contains(&name.as_str()) => {
+                            Value::String(name) if self.reads_in_standby_cluster(name.as_str()) => {
                                 let standby_cluster = config.get_mut("standby_cluster").and_then(Setting::section_mut);
                                 let old = standby_cluster.and_then(|section| section.set(name, value.clone()));
                                 self.replaced(&["standby_cluster", name], old, value);
@@ -369,17 +376,10 @@ impl Merger {
                 _ => "",
             };
             match name {
-                "citus" if self.behaviours.has(Behaviour::CitusExists) => {
-                    let field = |name| setting.section().and_then(|citus| citus.get(name)).map(Setting::value);
-                    let is_valid = matches!(field("group"), Some(Value::Int(_) | Value::Bool(_)))
-                        && matches!(field("database"), Some(Value::String(_)));
-                    if is_valid {
-                        config.set(name, setting.clone());
-                    } else {
-                        let wants = "group has to be a whole number and database a string";
-                        self.leave(&[name], setting, Because::Refused(wants.to_owned()));
-                    }
-                }
+                "citus" if self.behaviours.has(Behaviour::CitusExists) => match self.citus_refusal(setting) {
+                    None => _ = config.set(name, setting.clone()),
+                    Some(wants) => self.leave(&[name], setting, Because::Refused(wants.to_owned())),
+                },
                 "postgresql" => self.local_postgresql(setting, &mut config)?,
                 _ if config.find(key).is_none() || name == "watchdog" => {
                     let old = config.find(key).cloned();
@@ -392,6 +392,27 @@ impl Merger {
         }
         self.normalise(&mut config)?;
         Ok(config)
+    }
+
+    /// What Patroni requires of the section `citus`, if it ignores this one.
+    ///
+    /// Source: patroni/postgresql/mpp/citus.py, `Citus.validate_config`, 5.0.0.
+    fn citus_refusal(&self, citus: &Setting) -> Option<&'static str> {
+        let field = |name: &str| citus.section().and_then(|citus| citus.get(name)).map(Setting::value);
+        let group = field("group").filter(|group| matches!(group, Value::Int(_) | Value::Bool(_)));
+        let is_text = |value: &Value| matches!(value, Value::String(_));
+        if !self.behaviours.has(Behaviour::CitusHasSeveralDatabases) {
+            let is_valid = group.is_some() && field("database").is_some_and(|name| is_text(&name));
+            return (!is_valid).then_some("group has to be a whole number and database a string");
+        }
+        let has_databases = match (field("database"), field("databases")) {
+            (Some(name), None) => is_text(&name),
+            (None, Some(Value::Sequence(names))) => !names.is_empty() && names.iter().all(|name| is_text(&name.value)),
+            _ => false,
+        };
+        let has_group = group.and_then(|group| python::int(&group)).is_some_and(|group| 0 <= group);
+        (!(has_group && has_databases))
+            .then_some("group has to be 0 or more, and either database a string or databases a list of strings")
     }
 
     fn local_postgresql(&mut self, given: &Setting, config: &mut Section) -> Result<(), Raised> {
@@ -443,16 +464,25 @@ impl Merger {
         if self.behaviours.has(Behaviour::CitusExists) && config.get("citus").is_some() {
             self.citus_defaults(config)?;
         }
-        let is_lenient = self.behaviours.has(Behaviour::LimitsAreReadLeniently);
-        let copied = COPIED.iter().filter(|name| !(is_lenient && COPIED_BY_STRICT_READERS.contains(name)));
-        for name in copied {
+        for name in COPIED.into_iter().filter(|name| self.copies(name)) {
             let Some(value) = config.get(name).cloned() else { continue };
-            let is_unknown = *name == "citus" && !self.behaviours.has(Behaviour::CitusExists);
-            if !is_unknown && let Some(section) = config.get_mut("postgresql").and_then(Setting::section_mut) {
+            if let Some(section) = config.get_mut("postgresql").and_then(Setting::section_mut) {
                 section.set(name, value);
             }
         }
         Ok(())
+    }
+
+    /// Whether the release copies this one of [`COPIED`].
+    fn copies(&self, name: &str) -> bool {
+        let has = |behaviour| self.behaviours.has(behaviour);
+        match name {
+            "name" | "scope" | "retry_timeout" => true,
+            "ttl" | "loop_wait" => has(Behaviour::TimingsSetKeepalives),
+            "citus" => has(Behaviour::CitusExists),
+            "site" => has(Behaviour::Sites),
+            _ => !has(Behaviour::LimitsAreReadLeniently),
+        }
     }
 
     fn authentication(&mut self, config: &mut Section) -> Result<(), Raised> {

@@ -6,6 +6,7 @@
 mod environment;
 pub(in crate::model::config) mod merge;
 mod parameters;
+mod roles;
 mod section;
 pub(crate) mod unknown;
 
@@ -23,7 +24,13 @@ use crate::parse::tree::{Mapping, Node, Value};
 pub use crate::model::config::effective::environment::{Environment, Variable};
 pub use crate::model::config::effective::merge::COPIED;
 pub use crate::model::config::effective::parameters::{CONTROLLED, Check, Controlled, Judged};
+pub use crate::model::config::effective::roles::with_role;
 pub use crate::model::config::effective::section::{Content, Layer, Origin, Section, Setting};
+
+/// The standby that strict mode waits for while there is no real one.
+///
+/// Source: patroni/postgresql/sync.py, `SYNC_STRICT_PLACEHOLDER`, 5.0.0.
+pub const STRICT_PLACEHOLDER: &str = "__patroni_strict_sync_replica_placeholder__";
 
 /// What a node's configuration is made of.
 #[derive(Clone, Copy, Debug)]
@@ -49,6 +56,8 @@ pub struct Effective {
     pub unused: Vec<Unused>,
     /// Which dynamic configuration is part of it.
     pub dynamic: DynamicUse,
+    /// Whether some settings apply only in one role. `settings` has those under their own keys; see [`Self::for_role`].
+    pub has_role_settings: bool,
 }
 
 /// Which dynamic configuration counts.
@@ -144,9 +153,11 @@ pub fn effective(given: &Given<'_>) -> Result<Effective, Raised> {
     let known = used.is_none().then_some(&dynamic);
     add_global(&mut merger, &mut settings, known);
     add_server_parameters(&mut merger, &mut settings);
+    roles::leave_controlled(&mut merger, &mut settings);
+    let has_role_settings = roles::are_set(&settings, given.behaviours);
     let dynamic = used.map_or(asked, DynamicUse::Rejected);
     merger.unused.sort_by_key(|unused| rank(&unused.setting.origin));
-    Ok(Effective { settings, unused: merger.unused, dynamic })
+    Ok(Effective { settings, unused: merger.unused, dynamic, has_role_settings })
 }
 
 /// What the dynamic configuration alone decides, for a node whose own configuration is not known.
@@ -165,7 +176,9 @@ pub fn dynamic_alone(dynamic: Option<&Node>, version: PatroniVersion, behaviours
     };
     let known = (used == DynamicUse::Stored).then_some(&stored);
     add_global(&mut merger, &mut settings, known);
-    Effective { settings, unused: merger.unused, dynamic: used }
+    roles::leave_controlled(&mut merger, &mut settings);
+    let has_role_settings = roles::are_set(&settings, behaviours);
+    Effective { settings, unused: merger.unused, dynamic: used, has_role_settings }
 }
 
 /// How far from the defaults an origin lies.
@@ -256,6 +269,10 @@ fn local_configuration(given: &Given<'_>, merger: &mut Merger) -> Result<Section
     if local.is_empty() {
         return Err(Raised::new("ConfigParseError", "Config is empty."));
     }
+    let name = local.get("name").and_then(Setting::as_str);
+    if name == Some(STRICT_PLACEHOLDER) && merger.behaviours.has(Behaviour::PlaceholderNameIsRefused) {
+        return Err(Raised::new("ConfigParseError", format!("Node 'name' can't be set to '{STRICT_PLACEHOLDER}'")));
+    }
     Ok(local)
 }
 
@@ -304,14 +321,17 @@ fn leave_all(merger: &mut Merger, path: &mut Vec<String>, section: &Section, bec
 }
 
 /// Settings that Patroni reads from the dynamic configuration as they are, since they have no default worth showing.
-const RAW_DYNAMIC: [&str; 7] = [
+const RAW_DYNAMIC: [&str; 10] = [
     "ignore_slots",
+    "manage_synchronized_standby_slots",
     "max_timelines_history",
     "member_slots_ttl",
     "permanent_replication_slots",
     "permanent_slots",
+    "primary_race_backoff",
     "slots",
     "standby_cluster",
+    "synchronous_cross_site",
 ];
 
 /// The timeouts of a primary: name, older name, which counts where the newer one is not set, and default in seconds.

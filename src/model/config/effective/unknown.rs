@@ -105,13 +105,14 @@ impl Effective {
             restorer.unknown.insert(path);
             false
         });
-        // `postgresql` has a copy of this setting.
-        let timeout = self.settings.get("retry_timeout").filter(|_| restorer.unknown.contains(&path("retry_timeout")));
-        if let Some((timeout, copy)) =
-            timeout.cloned().zip(at_mut(&mut self.settings, &path("postgresql.retry_timeout")))
-        {
-            *copy = timeout;
-            restorer.unknown.insert(&path("postgresql.retry_timeout"));
+        // `postgresql` has copies of these settings.
+        for name in ["ttl", "loop_wait", "retry_timeout"] {
+            let of_copy = path(&format!("postgresql.{name}"));
+            let timing = self.settings.get(name).filter(|_| restorer.unknown.contains(&path(name)));
+            if let Some((timing, copy)) = timing.cloned().zip(at_mut(&mut self.settings, &of_copy)) {
+                *copy = timing;
+                restorer.unknown.insert(&of_copy);
+            }
         }
     }
 

@@ -1,6 +1,7 @@
 //! The cluster's configuration: `/config` in the DCS, and `bootstrap.dcs`, which fills it once.
 
-use super::key::{Apply, INT, Key, Kind, PARSED, SWITCH, Standing, TEXTS, dynamic, one_of, v};
+use super::key::{Apply, INT, Key, Kind, PARSED, SINCE_5, SWITCH, Standing, TEXTS, dynamic, one_of, v};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::parse::secrets::Content;
 
 const ENDS: &[(crate::model::version::PatroniVersion, Option<crate::model::version::PatroniVersion>)] =
@@ -56,6 +57,14 @@ pub(super) const KEYS: &[Key] = &[
     )
     .default("0")
     .releases(ENDS),
+    dynamic(
+        "primary_race_backoff",
+        PARSED.unit("s").kind(),
+        "How long replicas put off the leader race if they still receive WAL. With 0, they do not wait.",
+    )
+    .default("0")
+    .releases(SINCE_5)
+    .unchecked(),
     dynamic("master_start_timeout", PARSED.minimum(0).unit("s").kind(), "Older name of primary_start_timeout.")
         .default("300")
         .standing(Standing::Renamed("primary_start_timeout"))
@@ -83,6 +92,20 @@ pub(super) const KEYS: &[Key] = &[
         "In synchronous mode, the number of standbys that must confirm a commit.",
     )
     .default("1"),
+    dynamic(
+        "synchronous_cross_site",
+        one_of(<CrossSiteMode as strum::VariantNames>::VARIANTS, true),
+        "In synchronous mode, the sites from which the leader takes its synchronous standbys.",
+    )
+    .default("any")
+    .releases(SINCE_5),
+    dynamic(
+        "manage_synchronized_standby_slots",
+        SWITCH,
+        "In synchronous mode, sets synchronized_standby_slots to the synchronous standbys, on PostgreSQL 17 or newer.",
+    )
+    .default("false")
+    .releases(SINCE_5),
     dynamic(
         "failsafe_mode",
         SWITCH,
@@ -169,7 +192,14 @@ pub(super) const KEYS: &[Key] = &[
         "Remote server to stream from. Since 2.1.3, you can list several, separated by commas.",
     )
     .holds(Content::Address),
-    dynamic("standby_cluster.port", INT.minimum(1).maximum(65_535).exact().kind(), "Port of the remote server."),
+    dynamic("standby_cluster.port", Kind::Ports, "Port of the remote server, or one for each of its hosts."),
+    dynamic(
+        "standby_cluster.application_name",
+        Kind::Text,
+        "Name under which the standby leader streams from the remote server. Defaults to the member's name.",
+    )
+    .holds(Content::Name)
+    .releases(SINCE_5),
     dynamic("standby_cluster.primary_slot_name", Kind::Text, "Replication slot to use on the remote server.")
         .holds(Content::Name),
     dynamic("standby_cluster.create_replica_methods", TEXTS, "Methods for creating the standby leader.")

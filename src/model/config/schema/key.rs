@@ -34,17 +34,21 @@ pub enum Reading {
     Int,
     /// With Python's `float()`.
     Float,
+    /// As it stands, and a fraction counts: text fails when it is used.
+    Real,
     /// With `parse_int`: a text of digits, or a quantity in units that convert to the base unit.
     Parsed,
 }
 
-/// A whole number and its limits.
+/// A number and its limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Number {
     /// How it is read.
     pub reading: Reading,
     /// The smallest value.
     pub minimum: Option<i64>,
+    /// Whether the value has to be greater than `minimum`.
+    pub excludes_minimum: bool,
     /// The largest value.
     pub maximum: Option<i64>,
     /// What it has to be a multiple of.
@@ -62,7 +66,7 @@ pub struct Number {
 pub enum Kind {
     /// True or false.
     Boolean(Truth),
-    /// A whole number.
+    /// A number, which is whole unless its [`Reading`] takes fractions.
     Integer(Number),
     /// A string.
     Text,
@@ -93,6 +97,8 @@ pub enum Kind {
         /// Whether there is no default port.
         needs_port: bool,
     },
+    /// A port, or a text of ports that are separated by commas.
+    Ports,
     /// An IPv4 or IPv6 address.
     Ip,
     /// A list of these.
@@ -113,7 +119,7 @@ impl Kind {
     /// What a value of this kind is for people. A text may be anything, so that nothing of it is shown.
     fn content(&self) -> Content {
         match self {
-            Self::Boolean(_) | Self::Integer(_) | Self::Enum { .. } => Content::Word,
+            Self::Boolean(_) | Self::Integer(_) | Self::Enum { .. } | Self::Ports => Content::Word,
             Self::Name => Content::Name,
             Self::Path => Content::Path,
             Self::Address { .. } | Self::Addresses | Self::Listen { .. } | Self::Ip => Content::Address,
@@ -187,6 +193,8 @@ pub enum VariableKind {
     Bool,
     /// What `parse_int` makes of it.
     Int,
+    /// What `parse_real` makes of it.
+    Real,
     /// A list in YAML; the brackets may be missing.
     List,
     /// A mapping in YAML; the braces may be missing.
@@ -300,6 +308,9 @@ impl Key {
 pub(super) const THREADS: Releases =
     &[(v(3, 3, 9), Some(v(4, 0, 0))), (v(4, 0, 8), Some(v(4, 1, 0))), (v(4, 1, 1), None)];
 
+/// The releases from 5.0.0 on.
+pub(super) const SINCE_5: Releases = &[(v(5, 0, 0), None)];
+
 /// A key of the node's own configuration.
 pub(super) const fn local(path: &'static str, kind: Kind, summary: &'static str) -> Key {
     Key {
@@ -389,6 +400,7 @@ impl Kind {
     fn in_a_variable(&self) -> VariableKind {
         match self {
             Self::Boolean(_) => VariableKind::Bool,
+            Self::Integer(Number { reading: Reading::Real, .. }) => VariableKind::Real,
             Self::Integer(_) => VariableKind::Int,
             Self::List(_) | Self::Addresses => VariableKind::List,
             Self::Map(_) => VariableKind::Mapping,
@@ -402,7 +414,20 @@ impl Kind {
 
 impl Number {
     const fn read(reading: Reading) -> Self {
-        Self { reading, minimum: None, maximum: None, multiple_of: None, base_unit: None, unit: "", exact: false }
+        Self {
+            reading,
+            minimum: None,
+            excludes_minimum: false,
+            maximum: None,
+            multiple_of: None,
+            base_unit: None,
+            unit: "",
+            exact: false,
+        }
+    }
+
+    pub(super) const fn above(self, minimum: i64) -> Self {
+        Self { minimum: Some(minimum), excludes_minimum: true, ..self }
     }
 
     pub(super) const fn minimum(self, minimum: i64) -> Self {
@@ -443,6 +468,8 @@ pub(super) const INT: Number = Number::read(Reading::Int);
 pub(super) const PARSED: Number = Number::read(Reading::Parsed);
 /// A number that `float()` reads.
 pub(super) const FLOAT: Number = Number::read(Reading::Float);
+/// A number that may have a fraction, and is used as it stands.
+pub(super) const REAL: Number = Number::read(Reading::Real);
 /// True or false by Python's rules.
 pub(super) const TRUTHY: Kind = Kind::Boolean(Truth::Python);
 /// True or false by `parse_bool`.

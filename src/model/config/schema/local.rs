@@ -1,7 +1,8 @@
 //! The node's own configuration: `patroni.yml` and `PATRONI_*`, without what `postgresql` shares with the cluster's.
 
 use super::key::{
-    AS_IS, Apply, Environment, INT, Key, Kind, Need, PARSED, Standing, TEXTS, THREADS, TRUTHY, local, one_of, v,
+    AS_IS, Apply, Environment, INT, Key, Kind, Need, PARSED, REAL, SINCE_5, Standing, TEXTS, THREADS, TRUTHY, local,
+    one_of, v,
 };
 use crate::model::behaviour::Releases;
 use crate::parse::secrets::Content;
@@ -10,6 +11,7 @@ const RESTART: Apply = Apply::Restart;
 const BOOTSTRAP: Apply = Apply::Bootstrap;
 const PORT: Kind = INT.minimum(1).maximum(65_535).exact().kind();
 const TIMEOUT: Kind = INT.minimum(1).unit("s").exact().kind();
+const RAFT_TIME: Kind = REAL.above(0).unit("s").kind();
 const SERVER: Kind = Kind::Address { needs_port: false };
 const PEER: Kind = Kind::Address { needs_port: true };
 const TEXT_MAP: Kind = Kind::Map(&Kind::Any);
@@ -29,6 +31,10 @@ pub(super) const KEYS: &[Key] = &[
         .apply(RESTART)
         .env()
         .unchecked(),
+    local("site", Kind::Name, "Data center or zone of this node. Set it only after all members run 5.0.0 or newer.")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env(),
     local(
         "thread_pool_size",
         INT.minimum(5).exact().kind(),
@@ -389,6 +395,15 @@ pub(super) const KEYS: &[Key] = &[
         .releases(&[(v(3, 0, 0), None)])
         .apply(RESTART)
         .env_any(),
+    local(
+        "citus.databases",
+        TEXTS,
+        "Databases that contain the Citus extension, instead of citus.database. Upgrade all members first.",
+    )
+    .holds(Content::Name)
+    .releases(SINCE_5)
+    .apply(RESTART)
+    .env_any(),
     // ---------------------------------------------------------------------------------------------------- etcd
     local("etcd", Kind::Section, "Uses etcd as the DCS through its v2 API, which was removed in etcd 3.6.")
         .apply(RESTART),
@@ -422,6 +437,24 @@ pub(super) const KEYS: &[Key] = &[
     local("etcd|etcd3.cacert", Kind::Path, "CA certificates for verifying the servers.").apply(RESTART).env_any(),
     local("etcd|etcd3.cert", Kind::Path, "Client certificate for connections to the DCS.").apply(RESTART).env_any(),
     local("etcd|etcd3.key", Kind::Path, "Private key of the client certificate.").apply(RESTART).env_any(),
+    local("etcd|etcd3.verify", TRUTHY, "Checks the certificates of the etcd servers.")
+        .default("true")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env_any(),
+    local("etcd|etcd3.verify_hostname", TRUTHY, "Checks that a server's certificate has the name of its host.")
+        .default("true")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env_any(),
+    local(
+        "etcd|etcd3.hostname_checks_common_name",
+        TRUTHY,
+        "Accepts the host name as the Common Name of a certificate that has no Subject Alternative Name.",
+    )
+    .releases(SINCE_5)
+    .apply(RESTART)
+    .env_any(),
     local("etcd|etcd3.port", PORT, "Port to use if host does not include one.")
         .default("2379")
         .apply(RESTART)
@@ -512,7 +545,7 @@ pub(super) const KEYS: &[Key] = &[
     local(
         "zookeeper.set_acls",
         Kind::Map(&TEXTS),
-        "Permissions on the znodes that Patroni creates, for each x509 principal.",
+        "Permissions on the znodes that Patroni creates, for each x509 principal or, since 5.0.0, scheme:id.",
     )
     .holds(Content::Name)
     .releases(&[(v(2, 1, 2), None)])
@@ -665,6 +698,40 @@ pub(super) const KEYS: &[Key] = &[
     local("raft.data_dir", Kind::Path, "Directory for the Raft log.").apply(RESTART).env(),
     local("raft.password", Kind::Text, "Password that encrypts the Raft traffic.")
         .releases(&[(v(2, 0, 1), None)])
+        .apply(RESTART)
+        .env(),
+    local("raft.append_entries_period", RAFT_TIME, "Time between two heartbeats of the Raft leader.")
+        .default("0.1")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env(),
+    local("raft.min_timeout", RAFT_TIME, "Shortest time without a heartbeat before a Raft election.")
+        .default("0.4")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env(),
+    local("raft.max_timeout", RAFT_TIME, "Longest time without a heartbeat before a Raft election.")
+        .default("1.4")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env(),
+    local("raft.connection_timeout", RAFT_TIME, "Time without data after which a Raft connection is closed.")
+        .default("3.5")
+        .releases(SINCE_5)
+        .apply(RESTART)
+        .env(),
+    local(
+        "raft.connection_retry_time",
+        REAL.minimum(0).unit("s").kind(),
+        "Time between two attempts to reach a Raft node.",
+    )
+    .default("5")
+    .releases(SINCE_5)
+    .apply(RESTART)
+    .env(),
+    local("raft.leader_fallback_timeout", RAFT_TIME, "Time without a majority after which the Raft leader steps down.")
+        .default("30")
+        .releases(SINCE_5)
         .apply(RESTART)
         .env(),
     // ---------------------------------------------------------------------------------------------------- postgresql, this node

@@ -2,7 +2,7 @@
 //!
 //! The released code is the source: patroni/validator.py `schema`, patroni/config.py, patroni/global_config.py and whatever
 //! reads a section (`api.py`, `log.py`, `tags.py`, `watchdog/base.py`, `postgresql/*.py`, `dcs/*.py`), releases 2.0.0 to
-//! 4.1.5; `tests/configuration/schema_facts.rs` compares with what `tests/oracle/python/record_schema.py` recorded of them.
+//! 5.0.0; `tests/configuration/schema_facts.rs` compares with what `tests/oracle/python/record_schema.py` recorded of them.
 
 mod dynamic;
 mod key;
@@ -272,6 +272,6 @@ mod tests {
         assert_eq!(path(Document::Local, &["postgresql", "callbacks", "command"]), None);
         assert_eq!(path(Document::Local, &["postgresql", "mine", "command"]), Some("postgresql.*.command"));
         assert_eq!(path(Document::Local, &["postgresql", "use_slots"]), Some("postgresql.*"));
-        assert_eq!(names_below(Document::Local, &["citus"]), ["group", "database"]);
+        assert_eq!(names_below(Document::Local, &["citus"]), ["group", "database", "databases"]);
     }
 }

@@ -1,6 +1,6 @@
 //! What `postgresql` may hold in the node's own configuration and in the cluster's.
 
-use super::key::{Apply, Environment, FLOAT, Key, Kind, Standing, TEXTS, TRUTHY, both, v};
+use super::key::{Apply, Environment, FLOAT, Key, Kind, SINCE_5, Standing, TEXTS, TRUTHY, both, v};
 use crate::parse::secrets::Content;
 
 const RESTART: Apply = Apply::Restart;
@@ -52,6 +52,43 @@ pub(super) const KEYS: &[Key] = &[
     both("postgresql.pg_ident", TEXTS, "Lines of pg_ident.conf.").holds(Content::Name),
     both("postgresql.pg_hosts", TEXTS, "Lines of pg_hosts.conf, which exists since PostgreSQL 19.")
         .releases(&[(v(4, 1, 6), None)]),
+    both(
+        "postgresql.parameters_primary|parameters_replica|parameters_standby_leader",
+        ANY_MAP,
+        "Parameters that override postgresql.parameters while the member has this role.",
+    )
+    .releases(SINCE_5)
+    .unchecked(),
+    both(
+        "postgresql.parameters_primary|parameters_replica|parameters_standby_leader.*",
+        Kind::Any,
+        "A PostgreSQL parameter for this role. Patroni ignores those that it controls, such as max_connections.",
+    )
+    .releases(SINCE_5)
+    .unchecked(),
+    both(
+        "postgresql.pg_hba_primary|pg_hba_replica|pg_hba_standby_leader",
+        TEXTS,
+        "Lines that replace postgresql.pg_hba while the member has this role.",
+    )
+    .holds(Content::Access)
+    .releases(SINCE_5)
+    .unchecked(),
+    both(
+        "postgresql.pg_ident_primary|pg_ident_replica|pg_ident_standby_leader",
+        TEXTS,
+        "Lines that replace postgresql.pg_ident while the member has this role.",
+    )
+    .holds(Content::Name)
+    .releases(SINCE_5)
+    .unchecked(),
+    both(
+        "postgresql.pg_hosts_primary|pg_hosts_replica|pg_hosts_standby_leader",
+        TEXTS,
+        "Lines that replace postgresql.pg_hosts while the member has this role.",
+    )
+    .releases(SINCE_5)
+    .unchecked(),
     both("postgresql.custom_conf", Kind::Path, "File that postgresql.conf includes instead of postgresql.base.conf.")
         .unchecked(),
     both("postgresql.recovery_conf", ANY_MAP, "Recovery settings of standbys.").unchecked(),
@@ -76,8 +113,14 @@ pub(super) const KEYS: &[Key] = &[
         "Options that are passed to pg_basebackup.",
     )
     .holds(Content::Name)
-    .apply(BOOTSTRAP)
-    .unchecked(),
+    .apply(BOOTSTRAP),
+    both(
+        "postgresql.rewind",
+        Kind::Lenient(&Kind::List(&Kind::Or(&[Kind::Text, ANY_MAP])), &[ANY_MAP]),
+        "Options that are passed to pg_rewind.",
+    )
+    .holds(Content::Name)
+    .releases(SINCE_5),
     both(
         "postgresql.create_replica_methods",
         TEXTS,

@@ -10,7 +10,7 @@ impl Kind {
         match self {
             Self::Boolean(_) => "true or false".to_owned(),
             Self::Integer(number) => match (number.reading, number.base_unit) {
-                (Reading::Float, _) => "a number".to_owned(),
+                (Reading::Float | Reading::Real, _) => "a number".to_owned(),
                 (_, Some(unit)) => format!("a whole number, in {unit} where it has no unit"),
                 _ => "a whole number".to_owned(),
             },
@@ -19,6 +19,7 @@ impl Kind {
             Self::Enum { values, .. } => format!("one of {}", values.join(", ")),
             Self::Address { .. } | Self::Listen { .. } => "host:port".to_owned(),
             Self::Addresses => "a list of host:port".to_owned(),
+            Self::Ports => "a port, or several that are separated by commas".to_owned(),
             Self::Ip => "an IP address".to_owned(),
             Self::List(item) => match item {
                 Self::Text => "a list of strings".to_owned(),
@@ -40,6 +41,7 @@ impl Number {
         let unit = if self.unit.is_empty() { String::new() } else { format!(" {}", self.unit) };
         let range = match (self.minimum, self.maximum) {
             (Some(minimum), Some(maximum)) => format!("between {minimum} and {maximum}{unit}"),
+            (Some(minimum), None) if self.excludes_minimum => format!("more than {minimum}{unit}"),
             (Some(minimum), None) => format!("at least {minimum}{unit}"),
             (None, Some(maximum)) => format!("at most {maximum}{unit}"),
             (None, None) => String::new(),

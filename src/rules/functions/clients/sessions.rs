@@ -87,19 +87,25 @@ pub fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let addresses = |name: &str| members.iter().find(|it| it.name == name).map_or(&[][..], |it| &it.addresses);
     let tried_from_here = tried_from(subject, &candidate.name, &members);
     let (mut hits, mut seen) = (Vec::new(), BTreeSet::new());
+    let cluster = subject.scene.cluster;
+    let as_replica = cluster.and_then(|cluster| cluster.probes.sql.get(&candidate.name)?.sections.get("access"));
+    let as_replica = as_replica.and_then(|access| Access::deserialize(access).ok());
     for client in &leader.clients {
-        let (former, lines) = (leader.access.lines_for(client), candidate.access.lines_for(client));
-        let Some(mut refusal) = candidate.access.refusal(client, &former) else { continue };
+        let former = leader.access.lines_for(client);
+        let is_direct = cluster.zip(client.address.as_ref()).is_some_and(|(cluster, it)| cluster.is_direct_client(it));
+        // A client without a proxy also tries the member while it is a replica, which can have lines of its own.
+        let present = as_replica.as_ref().filter(|access| is_direct && access.refusal(client, &former).is_some());
+        let access = present.unwrap_or(&candidate.access);
+        let lines = access.lines_for(client);
+        let Some(mut refusal) = access.refusal(client, &former) else { continue };
         // A pooler on the leader's host has its counterpart on the candidate's, whereas a proxy or an application stays where it is.
         let is_on_leader = client.address.as_ref().is_some_and(|it| addresses(&leader.name).contains(it));
         let mut moved =
             addresses(&candidate.name).iter().map(|it| Client { address: Some(it.clone()), ..client.clone() });
-        if is_on_leader && moved.any(|moved| candidate.access.refusal(&moved, &former).is_none()) {
+        if is_on_leader && moved.any(|moved| access.refusal(&moved, &former).is_none()) {
             refusal = Refusal::Unknown;
         }
         let Client { user, database, address, is_idle_psql, .. } = client;
-        let is_direct =
-            subject.scene.cluster.zip(address.as_ref()).is_some_and(|(cluster, it)| cluster.is_direct_client(it));
         if seen.insert((user, database, is_idle_psql, is_direct, refusal, former.last().map(|it| it.line))) {
             hits.push(item(&json!({
                 "name": format!("{user}@{database}"), "user": user, "database": database, "address": address,

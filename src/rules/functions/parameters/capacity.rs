@@ -9,7 +9,7 @@ use crate::parse::python;
 use crate::parse::tree::{Mapping, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::functions::nodes::uses_no_slots;
-use crate::rules::functions::{Hit, documents};
+use crate::rules::functions::{Hit, documents, roles};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -121,8 +121,9 @@ pub fn unbounded_slots(subject: &Subject<'_>) -> Found {
     if subject.postgres().is_some_and(|version| version.major() < 13) {
         return Ok(Vec::new());
     }
+    let keys = roles::keys_of_leader(subject, "parameters");
     let limits = |node: &Node| {
-        let limit = node.at(&["postgresql", "parameters", "max_slot_wal_keep_size"]);
+        let limit = keys.iter().find_map(|key| node.at(&["postgresql", *key, "max_slot_wal_keep_size"]));
         limit.is_some_and(|limit| python::parse_int(&limit.value, Some("MB")) != Some(-1))
     };
     // What is stored in the DCS is judged once, with all files.

@@ -16,7 +16,7 @@ use crate::parse::python;
 use crate::parse::tree::{Entry, Mapping, Node, Value};
 use crate::rules::facts::Subject;
 use crate::rules::functions::schema::settings::says_the_same;
-use crate::rules::functions::{Hit, documents, safety, shown};
+use crate::rules::functions::{Hit, documents, roles, safety, shown};
 use crate::rules::place;
 
 type Found = Result<Vec<Hit>, Vec<String>>;
@@ -246,10 +246,22 @@ fn judge_parameters(subject: &Subject<'_>, mut look: impl FnMut(&Entry, &str, &[
     undecided
 }
 
-/// The entries of `postgresql.parameters` in the file, in its `bootstrap.dcs`, or in the dynamic configuration.
+/// The parameters for any role in the file, in its `bootstrap.dcs`, or in the dynamic configuration.
 fn entries<'a>(subject: &Subject<'a>) -> impl Iterator<Item = &'a Entry> {
-    let sections = documents(subject).into_iter().filter_map(|node| parameters(node));
-    sections.flat_map(|mapping| mapping.effective().filter(|entry| !entry.merged))
+    keyed_entries(subject).into_iter().map(|(_, entry)| entry)
+}
+
+/// The same, each with the key of its section.
+fn keyed_entries<'a>(subject: &Subject<'a>) -> Vec<(&'static str, &'a Entry)> {
+    let keys = roles::variants(subject, "parameters");
+    let mut found = Vec::new();
+    for document in documents(subject) {
+        for &key in &keys {
+            let Some(section) = document.at(&["postgresql", key]).and_then(Node::as_mapping) else { continue };
+            found.extend(section.effective().filter(|entry| !entry.merged).map(|entry| (key, entry)));
+        }
+    }
+    found
 }
 
 fn parameters(document: &Node) -> Option<&Mapping> {
@@ -341,7 +353,10 @@ pub fn read_only_defaults(subject: &Subject<'_>) -> Found {
         entry.key.as_str().is_some_and(|name| name.eq_ignore_ascii_case("default_transaction_read_only"))
             && python::parse_bool(&entry.value.value) == Some(true)
     };
-    Ok(entries(subject).filter(is_on).map(|entry| Hit::at(entry.value.span, "")).collect())
+    let of_leader = keyed_entries(subject)
+        .into_iter()
+        .filter(|(key, entry)| is_on(entry) && roles::reaches_leader(subject, key, "default_transaction_read_only"));
+    Ok(of_leader.map(|(key, entry)| Hit::at(entry.value.span, "").with("key", key)).collect())
 }
 
 /// Lists of libraries in which a blank or a semicolon stands between two names.
@@ -489,21 +504,18 @@ pub fn enforced_feedback(subject: &Subject<'_>) -> Found {
 
 /// Archiving that is on and has nowhere to go.
 pub fn idle_archiving(subject: &Subject<'_>) -> Found {
-    let dynamic = subject.dynamic.and_then(|dynamic| parameters(dynamic.node));
-    let local = subject.configuration.and_then(|file| parameters(file.document.as_ref()?));
+    let (keys, sections) = (roles::keys_of_leader(subject, "parameters"), roles::parameters_of_leader(subject));
+    let sets = |document: &Node, name: &str| keys.iter().any(|key| document.at(&["postgresql", *key, name]).is_some());
     // What is stored in the DCS is judged once, with all files, any of which may hold the command.
     let is_stored = subject.scene.dynamic().is_some();
-    let sets_command = |document: &Node| {
-        let parameters = parameters(document);
-        let names = ["archive_command", "archive_library"];
-        parameters.is_some_and(|parameters| names.iter().any(|name| parameters.get(name).is_some()))
-    };
+    let sets_command = |document: &Node| sets(document, "archive_command") || sets(document, "archive_library");
+    let sets_mode = |document: &Node| sets(document, "archive_mode");
     match subject.configuration {
         None if subject.scene.documents().any(sets_command) => return Ok(Vec::new()),
-        Some(_) if is_stored && local.is_none_or(|local| local.get("archive_mode").is_none()) => return Ok(Vec::new()),
+        Some(file) if is_stored && !file.document.as_ref().is_some_and(sets_mode) => return Ok(Vec::new()),
         _ => {}
     }
-    let entry = |name: &str| [local, dynamic].into_iter().flatten().find_map(|mapping| mapping.entry(name));
+    let entry = |name: &str| sections.iter().find_map(|mapping| mapping.entry(name));
     let is_set = |name: &str| entry(name).is_some_and(|entry| python::truthy(&entry.value.value));
     let Some(mode) = entry("archive_mode") else { return Ok(Vec::new()) };
     let is_on =

@@ -1,6 +1,7 @@
 //! How a cluster is initialised and a replica created: options that Patroni does not pass on.
 
 use crate::input::bounds::max_findings;
+use crate::model::config::schema::{self, Document};
 use crate::model::version::PatroniVersion;
 use crate::parse::python;
 use crate::parse::tree::{Entry, Node, Span, Value};
@@ -35,7 +36,23 @@ const OF_BASEBACKUP: &[&str] = &[
     "password",
 ];
 
-/// Options of initdb and pg_basebackup that take no value.
+/// Options of pg_rewind that Patroni sets itself, or does not allow.
+///
+/// Source: patroni/postgresql/rewind.py, `Rewind.pg_rewind`, 5.0.0.
+const OF_REWIND: &[&str] = &[
+    "target-pgdata",
+    "source-pgdata",
+    "source-server",
+    "write-recovery-conf",
+    "dry-run",
+    "restore-target-wal",
+    "config-file",
+    "no-ensure-shutdown",
+    "version",
+    "help",
+];
+
+/// Options of initdb, pg_basebackup and pg_rewind that take no value.
 ///
 /// Source: `long_options` in initdb.c and pg_basebackup.c, PostgreSQL 18.
 const SWITCHES: &[&str] = &[
@@ -63,10 +80,21 @@ pub fn initdb_options(subject: &Subject<'_>) -> Found {
     Ok(options.map(|options| unusable(subject, options, OF_INITDB)).unwrap_or_default())
 }
 
-/// Options of pg_basebackup that Patroni drops, or with which the copy fails.
+/// Options of pg_basebackup and pg_rewind that Patroni drops, or with which the program fails; `key` names their list.
 pub fn basebackup_options(subject: &Subject<'_>) -> Found {
-    let options = documents(subject).into_iter().filter_map(|document| document.at(&["postgresql", "basebackup"]));
-    Ok(options.flat_map(|it| [unusable(subject, it, OF_BASEBACKUP), unknown_options(subject, it)]).flatten().collect())
+    let version = subject.release().unwrap_or_else(PatroniVersion::newest);
+    let reads_rewind = schema::find(Document::Local, &["postgresql", "rewind"]).is_some_and(|key| key.is_in(version));
+    let mut hits = Vec::new();
+    for document in documents(subject) {
+        if let Some(options) = document.at(&["postgresql", "basebackup"]) {
+            let found = [unusable(subject, options, OF_BASEBACKUP), unknown_options(subject, options)];
+            hits.extend(found.into_iter().flatten().map(|hit| hit.with("key", "basebackup")));
+        }
+        if let Some(options) = document.at(&["postgresql", "rewind"]).filter(|_| reads_rewind) {
+            hits.extend(unusable(subject, options, OF_REWIND).into_iter().map(|hit| hit.with("key", "rewind")));
+        }
+    }
+    Ok(hits)
 }
 
 /// Programs that refuse unknown options, such as `--scope`.

@@ -56,7 +56,7 @@ impl Row {
 /// Source: patroni/watchdog/base.py, `parse_mode`; patroni/api.py, `RestApiServer._build_allowlist`, `check_access` and
 /// `__initialize`; patroni/config.py, `Config._build_effective_configuration`; patroni/dcs/__init__.py, `AbstractDCS.__init__`; patroni/log.py, `PatroniLogger.reload_config`; patroni/postgresql/bootstrap.py, `create_replica`;
 /// patroni/postgresql/config.py, `append_pg_hba` and `build_recovery_params`; 2.0.0 to 4.1.5.
-const ROWS: [Row; 29] = [
+const ROWS: [Row; 31] = [
     local("name|scope", Written::Empty, "Patroni does not start, because it treats an empty value as missing").fatal(),
     local("namespace|scope", Written::Text, "Patroni does not start, because it cannot build its path in the DCS")
         .fatal(),
@@ -85,6 +85,10 @@ const ROWS: [Row; 29] = [
     local("restapi.verify_client", Written::Anyhow, "Patroni requires no client certificate"),
     local("restapi.server_tokens", Written::Anyhow, "Patroni treats it as original"),
     local("log.level", Written::Anyhow, "Patroni does not start, because Python's logging refuses the level").fatal(),
+    local("citus.databases", Written::Anyhow, "Patroni ignores the section citus, and runs the node without Citus")
+        .releases(">= 5.0.0")
+        .fatal(),
+    dynamic("synchronous_cross_site", Written::Anyhow, "Patroni chooses synchronous standbys from any site"),
     local("log.type", Written::Anyhow, "Patroni writes a plain log"),
     local("log.dir", Written::NoText, NO_PATH).fatal(),
     local(

@@ -21,27 +21,13 @@ use crate::rules::functions::{Hit, bounded, environment, safety, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
-/// Keys that Patroni's development branch has after 4.1.6, apart from those of Raft.
-///
-/// Source: patroni/validator.py, `schema`, master of 2026-07-24.
-fn is_unreleased(path: &[String], key: &str) -> bool {
-    let role = ["parameters_", "pg_hba_", "pg_ident_"].into_iter().find_map(|start| key.strip_prefix(start));
-    match path {
-        [] => key == "primary_race_backoff",
-        [section] if section == "postgresql" => {
-            key == "rewind" || matches!(role, Some("primary" | "replica" | "standby_leader"))
-        }
-        _ => false,
-    }
-}
-
 /// Keys of no section, with the nearest known name.
 pub fn unknown_keys(subject: &Subject<'_>) -> Found {
     let newest = PatroniVersion::newest();
     let is_newer = subject.newer_release().is_some();
     let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool, effect: Option<&str>| {
         let hit = Hit::at(span, "").with("key", key).with("section", section).with("nearest", nearest);
-        let hit = hit.with("newest", newest.to_string()).with("is_release_known", subject.release().is_some());
+        let hit = hit.with("newest", newest.to_string());
         hit.with("is_free", is_free).with("effect", effect.unwrap_or_default()).with_newer_release(subject)
     };
     let (strangers, left_out) = strangers(subject);
@@ -50,17 +36,15 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         .filter(|stranger| stranger.home.is_none())
         .map(|stranger| {
             let misspelt = keys::nearest(&stranger.key, &stranger.siblings);
-            let is_unreleased = is_unreleased(&stranger.path, &stranger.key);
             // A newer release may have any key, but hardly one that differs from a known one by a letter or two.
             let may_be_new = is_newer && misspelt.is_none();
-            let may_guess = !may_be_new && !is_unreleased;
-            let meant = misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings).filter(|_| may_guess));
+            let meant =
+                misspelt.or_else(|| keys::resembling(&stranger.key, &stranger.siblings).filter(|_| !may_be_new));
             let path = meant.map(|meant| stranger.path.iter().map(String::as_str).chain([meant]).collect::<Vec<_>>());
             let effect = path.and_then(|path| safety::lost(subject, stranger.document, &path, &stranger.value));
             let is_free = misspelt.is_some_and(|name| !stranger.present.contains(&name));
             hit(stranger.span, &stranger.key, &stranger.section, meant.unwrap_or_default(), is_free, effect)
                 .with("may_be_new", may_be_new)
-                .with("is_unreleased", is_unreleased)
         })
         .collect();
     // Tags may have any name, but hardly one that differs from Patroni's by a letter or two.
@@ -72,11 +56,7 @@ pub fn unknown_keys(subject: &Subject<'_>) -> Found {
         let is_free = |nearest: &str| tags.is_some_and(|tags| tags.get(nearest).is_none());
         let Some(near) = keys::nearest(name, &known) else { continue };
         let effect = safety::lost(subject, model::Document::Local, &["tags", near], &entry.value);
-        hits.push(
-            hit(entry.key.span, name, "tags", near, is_free(near), effect)
-                .with("may_be_new", false)
-                .with("is_unreleased", false),
-        );
+        hits.push(hit(entry.key.span, name, "tags", near, is_free(near), effect).with("may_be_new", false));
     }
     Ok(bounded(hits, left_out, "unknown keys"))
 }
@@ -198,7 +178,7 @@ struct Stranger {
 fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
     let (mut strangers, mut present, mut left_out) = (Vec::new(), BTreeMap::new(), 0);
     keys::visit(subject, &mut |spot| {
-        let is_anchor = spot.section().is_empty() && may_have_any_name(spot.name());
+        let is_anchor = spot.section().is_empty() && keys::may_have_any_name(spot.name());
         // What a template fills in below `postgresql` may be a way to create replicas.
         let Span { source, start, end } = spot.entry.value.span;
         let is_unknown = spot.entry.value.as_mapping().is_some()
@@ -239,11 +219,6 @@ fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
         });
     });
     (strangers, left_out)
-}
-
-/// Names at the root that people give to anchors that are merged elsewhere.
-fn may_have_any_name(name: &str) -> bool {
-    name.starts_with(['x', '_', '.']) && !name.starts_with("xl")
 }
 
 /// Settings of `bootstrap.dcs` that the dynamic configuration contradicts.

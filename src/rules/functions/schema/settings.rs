@@ -10,7 +10,7 @@ use crate::parse::python;
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::facts::Subject;
 use crate::rules::functions::keys;
-use crate::rules::functions::{Hit, documents, shown};
+use crate::rules::functions::{Hit, documents, roles, shown};
 
 type Found = Result<Vec<Hit>, Vec<String>>;
 
@@ -229,9 +229,13 @@ pub fn unsafe_durability(subject: &Subject<'_>) -> Found {
         ("full_page_writes", &["off", "false", "no", "0"][..], false),
         ("synchronous_commit", &["off", "false", "no", "0", "local"][..], true),
     ] {
-        let local = subject.configuration.and_then(|file| file.document.as_ref()?.at(&["postgresql", "parameters"]));
-        for (_, parameters) in sections(subject, "parameters") {
+        for (key, parameters) in sections(subject, "parameters") {
             let Some(node) = parameters.get(name) else { continue };
+            // Only the leader commits.
+            if needs_sync && !roles::reaches_leader(subject, key, name) {
+                continue;
+            }
+            let local = subject.configuration.and_then(|file| file.document.as_ref()?.at(&["postgresql", key]));
             let is_local = local.is_some_and(|local| std::ptr::eq(local, parameters));
             // `bootstrap.dcs` of a running cluster is not in effect.
             if subject.configuration.is_some() && !is_local && subject.scene.dynamic().is_some() {
@@ -240,7 +244,8 @@ pub fn unsafe_durability(subject: &Subject<'_>) -> Found {
             let value = shown(node).to_lowercase();
             if values.contains(&value.as_str()) && (is_synchronous || !needs_sync) {
                 let value = if node.value == Value::Bool(false) { "off".to_owned() } else { value };
-                hits.push(Hit::at(node.span, "").with("name", name).with("value", value).with("is_fatal", !needs_sync));
+                let hit = Hit::at(node.span, "").with("name", name).with("value", value).with("key", key);
+                hits.push(hit.with("is_fatal", !needs_sync));
             }
         }
     }
@@ -266,9 +271,13 @@ pub fn replication_circles(subject: &Subject<'_>) -> Found {
     Ok(Vec::new())
 }
 
-/// The settings of this name below `postgresql` in the file, in its `bootstrap.dcs` or in the dynamic configuration.
-fn sections<'a>(subject: &Subject<'a>, key: &'static str) -> Vec<(&'static str, &'a Node)> {
-    documents(subject).into_iter().filter_map(|node| Some((key, node.at(&["postgresql", key])?))).collect()
+/// The settings of this name below `postgresql`, for any role, in the file, in its `bootstrap.dcs` or in the dynamic configuration.
+fn sections<'a>(subject: &Subject<'a>, general: &'static str) -> Vec<(&'static str, &'a Node)> {
+    let mut found = Vec::new();
+    for key in roles::variants(subject, general) {
+        found.extend(documents(subject).into_iter().filter_map(|node| Some((key, node.at(&["postgresql", key])?))));
+    }
+    found
 }
 
 fn first_line(subject: &Subject<'_>, node: &Node) -> Span {

@@ -1,6 +1,7 @@
 //! Values that are not what the schema requires, keys that are missing, and keys without effect.
 
 use crate::evidence::node_configuration::NodeConfiguration;
+use crate::model::config::role::{ServerRole, general_key};
 use crate::model::config::schema::{self as model, Document, Key, Kind, Need, Number, Reading, Standing, Truth};
 use crate::model::version::PatroniVersion;
 use crate::parse::deployment::spilo;
@@ -269,7 +270,9 @@ fn missing(subject: &Subject<'_>, need: Need) -> Vec<(String, Span)> {
             let mut sections = Vec::new();
             sections_at(document, section, place::head(subject.scene, document), &mut sections);
             for (mapping, span) in sections.into_iter().filter(|(mapping, _)| mapping.get(name).is_none()) {
-                if !is_in_an_older_place(document, mapping, &path) {
+                let has_several = path == ["citus", "database"] && mapping.get("databases").is_some();
+                let is_replaced = has_several && is_read(subject, &["citus", "databases"]);
+                if !is_replaced && !is_in_an_older_place(document, mapping, &path) {
                     found.push((path.join(".").replace(".[]", "[]"), span));
                 }
             }
@@ -296,6 +299,12 @@ fn missing(subject: &Subject<'_>, need: Need) -> Vec<(String, Span)> {
         found.retain(|(path, _)| path.split('.').next() != Some(section));
     }
     found
+}
+
+/// Whether the subject's release, or else the newest one, reads a key of a node's file.
+fn is_read(subject: &Subject<'_>, path: &[&str]) -> bool {
+    let version = subject.release().unwrap_or_else(PatroniVersion::newest);
+    model::find(Document::Local, path).is_some_and(|key| key.is_in(version))
 }
 
 /// The mappings at a path below `node`, each with the place of its key.
@@ -392,8 +401,10 @@ fn wrong_values<'a>(subject: &Subject<'a>) -> Vec<WrongValue<'a>> {
         }
         values.extend(found.into_iter().map(|(node, fault)| {
             let is_whole = std::ptr::eq(node, &spot.entry.value);
+            // Patroni skips the parameters of a role if they are no mapping.
+            let needs_mapping = matches!(key.kind, Kind::Map(_)) && ServerRole::of_key(spot.name()).is_none();
             let is_fatal =
-                matches!(key.kind, Kind::Section | Kind::Integer(_)) || matches!(key.kind, Kind::Map(_)) && is_whole;
+                matches!(key.kind, Kind::Section | Kind::Integer(_) | Kind::Ports) || needs_mapping && is_whole;
             let (consequence, ends) = is_whole.then(|| consequence_of(subject, spot)).flatten().unwrap_or_default();
             let span = place::beginning(subject.scene, node, spot.entry);
             let fault = match fault {
@@ -431,7 +442,9 @@ fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a>, key: &'static Key, found: &
     let node = &spot.entry.value;
     let is_dynamic = spot.document == Document::Dynamic;
     let is_parameter = matches!(spot.section(), ["postgresql", "parameters"]);
-    let is_list_of_rules = matches!(spot.path.as_slice(), ["postgresql", "pg_hba" | "pg_ident"]);
+    let is_list_of_rules =
+        spot.section() == ["postgresql"] && matches!(general_key(spot.name()), "pg_hba" | "pg_ident");
+    let is_list_of_databases = spot.path == ["citus", "databases"] && is_read(subject, &spot.path);
     let before = found.len();
     match node.value {
         // Whether a parameter is of its type is another rule's; the smallest values are, too.
@@ -441,6 +454,21 @@ fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a>, key: &'static Key, found: &
             {
                 found.push((node, Fault::Range(Number { minimum: None, ..number }.limits())));
             }
+        }
+        _ if is_list_of_databases
+            && root(subject, spot.document).and_then(|it| it.at(&["citus", "database"])).is_some() =>
+        {
+            found.push((node, Fault::Range("unset if citus.database is set".to_owned())));
+        }
+        Value::Sequence(ref names) if is_list_of_databases && names.is_empty() => {
+            found.push((node, Fault::Range("a list with at least one name".to_owned())));
+        }
+        Value::String(ref text) if text.is_empty() && spot.path == ["site"] => {
+            found.push((node, Fault::Validator("it is empty".to_owned())));
+        }
+        // No other rule reports a site that YAML does not read as a string.
+        Value::Int(_) | Value::Float(_) | Value::Bool(_) | Value::Timestamp(_) if spot.path == ["site"] => {
+            found.push((node, Fault::Type(key.kind.expected())));
         }
         // The validator looks at texts alone.
         Value::Null if spot.path.as_slice() == ["postgresql", "bin_dir"] => {}
@@ -547,6 +575,12 @@ fn fault<'a>(kind: &Kind, node: &'a Node, found: &mut Vec<(&'a Node, Fault)>) {
                 tell(fault);
             }
         }
+        (Kind::Ports, Value::Int(_) | Value::String(_)) => {
+            let is_port = |part: &str| part.trim().parse::<u16>().is_ok_and(|port| port != 0);
+            if !python::exposed(value).split(',').all(is_port) {
+                tell(Fault::Range("a port between 1 and 65535, or several that are separated by commas".to_owned()));
+            }
+        }
         (Kind::Ip, Value::String(text)) if is_ip(text.expose()) => {}
         (Kind::Ip, Value::String(_)) => tell(Fault::Address("is not an IPv4 or IPv6 address".to_owned())),
         (Kind::Address { needs_port }, Value::String(text)) => {
@@ -633,6 +667,7 @@ fn integer(number: &Number, value: &Value) -> Option<Fault> {
     let read = match (number.reading, value) {
         (Reading::AsIs, Value::Int(_) | Value::Bool(_) | Value::Float(_)) => python::int(value),
         (Reading::AsIs, _) => None,
+        (Reading::Real, _) => return real(number, value),
         (Reading::Int, _) => python::int(value),
         (Reading::Float, Value::String(text)) => text.expose().trim().parse::<f64>().ok().map(|number| number as i128),
         (Reading::Float, Value::Null) => Some(0),
@@ -658,6 +693,17 @@ fn integer(number: &Number, value: &Value) -> Option<Fault> {
         _ => number.exact,
     };
     is_refused.then(|| Fault::Validator(format!("it is {}", described(value))))
+}
+
+fn real(number: &Number, value: &Value) -> Option<Fault> {
+    let read = match value {
+        Value::Int(whole) => *whole as f64,
+        Value::Float(read) => *read,
+        _ => return Some(Fault::Type(Kind::Integer(*number).expected())),
+    };
+    let minimum = number.minimum? as f64;
+    let is_enough = if number.excludes_minimum { minimum < read } else { minimum <= read };
+    (!is_enough).then(|| Fault::Range(number.limits()))
 }
 
 fn one_of(values: &[&str], any_case: bool, also: &[&str], value: &Value) -> Option<Fault> {

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::cell::Cell;
 
+use crate::model::config::role::holds_parameters;
 use crate::model::config::schema::{Kind, Truth};
 use crate::model::postgresql::parameter::{Kind as PostgresKind, Parameter};
 use crate::parse::secrets::is_secret_key;
@@ -23,7 +24,7 @@ pub fn sexagesimal_integers(subject: &Subject<'_>) -> Found {
     let takes_number = |value: Span| {
         let mut takes_number = false;
         keys::visit(subject, &mut |spot| {
-            let definitions = matches!(spot.section(), ["postgresql", "parameters" | "recovery_conf"])
+            let definitions = (holds_parameters(spot.section()) || spot.section() == ["postgresql", "recovery_conf"])
                 .then(|| Parameter::definitions(spot.name()));
             let is_number = match definitions {
                 // The parameter of an extension can be of any kind.
@@ -171,7 +172,7 @@ pub fn suspicious_characters(subject: &Subject<'_>) -> Found {
         hits.push(hit.with("character", format!("U+{:04X}", u32::from(character))));
     };
     keys::visit(subject, &mut |spot| {
-        let parameter = matches!(spot.section(), ["postgresql", "parameters"]).then(|| spot.name());
+        let parameter = holds_parameters(spot.section()).then(|| spot.name());
         let is_free = || match (parameter, spot.key.map(|key| key.kind)) {
             (Some(name), _) => {
                 let kind = Parameter::definitions(name).last().map(|parameter| parameter.kind);
@@ -312,7 +313,7 @@ fn is_literal(path: &[Step<'_>]) -> bool {
             "certfile" | "keyfile" | "cafile" | "cacert" | "cert" | "key"
         ] | ["etcd" | "etcd3", "username"]
             | ["restapi", "allowlist", _]
-            | [.., "pg_hba", _]
+            | [.., "pg_hba" | "pg_hba_primary" | "pg_hba_replica" | "pg_hba_standby_leader", _]
             | ["bootstrap", "dcs", _]
             | ["bootstrap", "dcs", "standby_cluster", "host" | "port"]
     )

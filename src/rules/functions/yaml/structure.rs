@@ -1,6 +1,7 @@
 //! Files that PyYAML refuses or reads as something else than a person meant.
 
 use crate::evidence::LocalConfiguration;
+use crate::model::config::role::holds_parameters;
 use crate::model::config::schema::{self, Document};
 use crate::model::postgresql::parameter::Parameter;
 use crate::model::problem::Label;
@@ -76,8 +77,7 @@ impl<'a> Section<'a> {
     }
 
     fn knows(&self, name: &str) -> bool {
-        let is_parameter =
-            matches!(self.path.as_slice(), ["postgresql", "parameters"]) && !Parameter::definitions(name).is_empty();
+        let is_parameter = holds_parameters(&self.path) && !Parameter::definitions(name).is_empty();
         is_parameter || schema::names_below(self.document, &self.path).contains(&name)
     }
 }

@@ -11,13 +11,14 @@ use crate::rules::functions::security::hba::{lists, major};
 type Hits = Result<Vec<Hit>, Vec<String>>;
 
 /// The settings of a node that bring lines, or a file that does not come from `initdb`.
-const SOURCES_OF_LINES: [&[&str]; 7] = [
+const SOURCES_OF_LINES: [&[&str]; 8] = [
     &["bootstrap", "pg_hba"],
     &["bootstrap", "post_bootstrap"],
     &["bootstrap", "post_init"],
     &["postgresql", "config_dir"],
     &["postgresql", "parameters", "hba_file"],
     &["postgresql", "pg_hba"],
+    &["postgresql", "pg_hba_primary"],
     &["standby_cluster"],
 ];
 

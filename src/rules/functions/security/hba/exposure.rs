@@ -8,7 +8,7 @@ use crate::rules::facts::Subject;
 use crate::rules::functions::operators::managed;
 use crate::rules::functions::security::hba::order::covering;
 use crate::rules::functions::security::hba::{Found, Lines, majors, rules};
-use crate::rules::functions::{Hit, documents, shown};
+use crate::rules::functions::{Hit, documents, roles, shown};
 
 type Hits = Result<Vec<Hit>, Vec<String>>;
 
@@ -152,8 +152,8 @@ fn written_in(subject: &Subject<'_>, list: &Lines<'_>, found: &Found) -> &'stati
     let has_line = |item: &Node| {
         item.span.source == found.span.source && (item.span.start..item.span.end).contains(&found.span.start)
     };
-    let local = file.document.as_ref().and_then(|document| document.at(&["postgresql", "pg_hba"])?.as_sequence());
-    match local.is_some_and(|items| items.iter().any(has_line)) {
+    let list_at = |key: &'static str| file.document.as_ref()?.at(&["postgresql", key])?.as_sequence();
+    match roles::variants(subject, "pg_hba").into_iter().filter_map(list_at).flatten().any(has_line) {
         true => "local",
         false if list.is_written_once => "bootstrap.pg_hba",
         false => "bootstrap.dcs",

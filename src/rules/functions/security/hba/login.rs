@@ -54,7 +54,7 @@ pub fn failing_logins(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
 
 impl<'a> Replica<'a> {
     fn of(scene: &'a Scene<'a>, file: &'a LocalConfiguration, clients: &Clients) -> Option<Self> {
-        let own = Server::of(scene, file)?;
+        let own = Server::as_leader(scene, file)?;
         let deployed = scene.deployed.iter().flat_map(|it| &it.nodes).find(|it| std::ptr::eq(it.configuration, file));
         let is_complete = deployed.map_or(file.is_whole(&scene.snapshot.sources), DeployedNode::is_complete);
         let address = file.node.as_ref().and_then(|name| *clients.addresses.get(name)?);
@@ -166,7 +166,7 @@ impl<'a> Replica<'a> {
     }
 
     fn parameter(&self, name: &str) -> Option<&'a Setting> {
-        self.own.settings.settings.at(&["postgresql", "parameters", name])
+        self.own.settings.parameter(self.own.acts_as, name)
     }
 
     fn credential(&self, name: &str) -> Option<&'a Setting> {

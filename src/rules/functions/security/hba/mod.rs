@@ -19,6 +19,7 @@ use crate::model::postgresql::parameter::Parameter;
 use crate::parse::edit::Fix;
 use crate::parse::tree::{Node, Span, Value};
 use crate::rules::facts::{Subject, bootstrap};
+use crate::rules::functions::roles;
 
 pub use crate::rules::functions::security::hba::absence::{clusters_without_rules, files_without_rules};
 pub use crate::rules::functions::security::hba::exposure::{
@@ -95,12 +96,18 @@ fn lists<'a>(subject: &Subject<'a>) -> Vec<Lines<'a>> {
     }
     let mut lists = Vec::new();
     for name in ["pg_hba", "pg_ident"] {
-        let nodes = sections.iter().filter_map(|section| section.get(name));
-        lists.extend(nodes.filter_map(|node| Lines::of(node, name, false, sources)));
+        for key in roles::variants(subject, name) {
+            let nodes = sections.iter().filter_map(|section| section.get(key));
+            lists.extend(nodes.filter_map(|node| Lines::of(node, name, false, sources)));
+        }
     }
-    // The others replace it.
+    // A list for the leader replaces it.
+    let has_list = |key: &&str| {
+        let mut found = sections.iter().filter_map(|section| section.get(key)?.as_sequence());
+        found.any(|items| !items.is_empty())
+    };
     let once = file.and_then(|file| file.at(&["bootstrap", "pg_hba"]));
-    if let Some(list) = once.filter(|_| !lists.iter().any(|list| list.name == "pg_hba")) {
+    if let Some(list) = once.filter(|_| !roles::keys_of_leader(subject, "pg_hba").iter().any(has_list)) {
         lists.extend(Lines::of(list, "pg_hba", true, sources));
     }
     lists

@@ -6,7 +6,7 @@ use crate::parse::hba::Value;
 use crate::parse::tree::Span;
 use crate::rules::facts::Subject;
 use crate::rules::functions::security::hba::{Found, is_off, rules};
-use crate::rules::functions::{Hit, bounded, documents};
+use crate::rules::functions::{Hit, bounded, documents, roles};
 
 /// So many lines of a list are compared with one another.
 const MAX_LINES: usize = 500;
@@ -16,8 +16,9 @@ const MAX_LINES: usize = 500;
 /// Source: src/backend/libpq/hba.c, `check_hba`, PostgreSQL 10 to 18: the first line that matches decides.
 pub fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let (mut hits, mut left_out) = (Vec::new(), 0);
-    let ssl = documents(subject).into_iter().find_map(|document| document.at(&["postgresql", "parameters", "ssl"]));
-    let is_without_tls = ssl.is_some_and(|ssl| is_off(&ssl.value));
+    let ssl = |key: &'static str| documents(subject).into_iter().find_map(|it| it.at(&["postgresql", key, "ssl"]));
+    let mut of_any_role = roles::variants(subject, "parameters").into_iter().filter_map(ssl);
+    let is_without_tls = ssl("parameters").is_some() && of_any_role.all(|ssl| is_off(&ssl.value));
     for (_, found) in rules(subject) {
         left_out += found.len().saturating_sub(MAX_LINES);
         for (index, later) in found.iter().enumerate().take(MAX_LINES) {

@@ -9,6 +9,7 @@ use crate::evidence::LocalConfiguration;
 use crate::evidence::access::AccessText;
 use crate::input::source_map::{SourceId, SourceMap};
 use crate::model::config::effective::{self, Effective, Setting};
+use crate::model::config::role::ServerRole;
 use crate::model::postgresql::hba::{self, Method, Record, Rule};
 use crate::model::problem::Label;
 use crate::parse::python;
@@ -52,6 +53,10 @@ struct Wanted {
 pub(super) struct Server<'a> {
     name: String,
     pub settings: &'a Effective,
+    /// The role in which it has these lines. Without settings for roles, that of the leader stands for all.
+    pub acts_as: ServerRole,
+    /// The key of the list.
+    key: &'a str,
     sources: &'a SourceMap,
     pub rules: Vec<Rule>,
     /// The place of each rule.
@@ -68,6 +73,8 @@ pub(super) struct Server<'a> {
 /// A server that refuses somebody.
 struct Denial {
     server: String,
+    /// The key of its list.
+    key: String,
     /// The line that rejects the connection, or the list if no line accepts it.
     label: Label,
     is_rejected: bool,
@@ -84,7 +91,7 @@ pub fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     let scene = subject.scene;
     let clients = Clients::of(scene);
     let files = scene.configurations.iter().take(MAX_SERVERS);
-    let servers: Vec<Server<'_>> = files.filter_map(|file| Server::of(scene, file)).collect();
+    let servers: Vec<Server<'_>> = files.flat_map(|file| Server::in_each_role(scene, file)).collect();
     // Nodes of a cluster mostly have the same lines: each list is judged once, however many have it.
     let mut alike: BTreeMap<String, Vec<&Server<'_>>> = BTreeMap::new();
     for server in &servers {
@@ -188,9 +195,10 @@ fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
     let is_written_once = denials.iter().all(|denial| denial.is_written_once);
     let is_file = denials.iter().any(|denial| denial.is_file);
     let checks_timeline = denials.iter().any(|denial| denial.checks_timeline);
+    let keys = Vec::from_iter(BTreeSet::from_iter(denials.iter().map(|denial| denial.key.clone())));
     let (mut names, mut labels): (Vec<String>, Vec<Label>) = Default::default();
     for Denial { server, label, .. } in denials {
-        names.extend((!server.is_empty()).then_some(server));
+        names.extend((!server.is_empty() && !names.contains(&server)).then_some(server));
         labels.extend((!labels.contains(&label)).then_some(label));
     }
     let (purpose, database) = match wanted.purpose {
@@ -207,7 +215,7 @@ fn hit(wanted: Wanted, mut denials: Vec<Denial>) -> Hit {
     let hit = hit.with("role", wanted.role.unwrap_or_default()).with("client", wanted.client.unwrap_or_default());
     let hit = hit.with("address", address).with("is_local", wanted.origins.contains(&Origin::Socket));
     let hit = hit.with("servers", names).with("is_rejected", is_rejected).with("is_written_once", is_written_once);
-    hit.with("checks_timeline", checks_timeline).with("is_file", is_file)
+    hit.with("checks_timeline", checks_timeline).with("is_file", is_file).with("lists", keys)
 }
 
 /// The members of a cluster, by the addresses by which they find one another.
@@ -247,14 +255,29 @@ fn numeric(host: &str) -> Option<IpAddr> {
 }
 
 impl<'a> Server<'a> {
-    /// A node, unless another program writes lines, or PostgreSQL refuses one.
-    pub fn of(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration) -> Option<Self> {
+    /// A node while it is the leader.
+    pub fn as_leader(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration) -> Option<Self> {
+        Self::of(scene, configuration, scene.effective(configuration)?.ok()?.leader_role())
+    }
+
+    /// A node as the leader and, if that makes a difference, as a replica.
+    fn in_each_role(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration) -> Vec<Self> {
+        let has_roles = matches!(scene.effective(configuration), Some(Ok(settings)) if settings.has_role_settings);
+        let as_replica = if has_roles { Self::of(scene, configuration, ServerRole::Replica) } else { None };
+        Self::as_leader(scene, configuration).into_iter().chain(as_replica).collect()
+    }
+
+    /// A node in one role, unless another program writes lines, or PostgreSQL refuses one.
+    fn of(scene: &'a Scene<'a>, configuration: &'a LocalConfiguration, acts_as: ServerRole) -> Option<Self> {
         let Some(Ok(settings)) = scene.effective(configuration) else { return None };
         let sources = &scene.snapshot.sources;
-        if settings.settings.at(&["postgresql", "parameters", "hba_file"]).is_some() {
+        if settings.parameter(acts_as, "hba_file").is_some() {
             return None;
         }
-        let (list, is_written_once) = used(scene, configuration)?;
+        // Patroni leaves the file alone in a role without lines, so those of the former role stay.
+        let former = if acts_as == ServerRole::Replica { settings.leader_role() } else { ServerRole::Replica };
+        let keys = [acts_as, former].map(|role| settings.list_key(role, "pg_hba"));
+        let (list, is_written_once) = used(scene, configuration, keys)?;
         let major = scene.node_postgres(configuration.node.as_deref(), Some(configuration));
         let major = hba::reading_major(major);
         // A pg_hba.conf shows what has become of the lines that Patroni wrote at bootstrap.
@@ -271,6 +294,8 @@ impl<'a> Server<'a> {
             alternatives: files.map(|(rules, _)| rules).collect(),
             is_written_once: is_written_once && !is_file,
             is_file,
+            key: list.key.as_str().unwrap_or_default(),
+            acts_as,
             settings,
             sources,
             rules,
@@ -284,11 +309,21 @@ impl<'a> Server<'a> {
         use Purpose::{Management, Replication, Rewind, Timeline};
         let roles = [Management, Replication, Timeline, Rewind].map(|purpose| self.role(purpose));
         let origins = [Management, Timeline].map(|purpose| self.own_origins(purpose));
-        let place = (self.is_alone(clients), self.is_trial(clients), self.is_written_once);
+        let served = [Replication, Timeline].map(|purpose| self.serves(purpose));
+        let place = (self.is_alone(clients), self.is_trial(clients), self.is_written_once, served);
         format!(
             "{:?}",
             (place, self.rewinds(), self.database(), self.is_tls(), roles, origins, &self.rules, &self.alternatives)
         )
+    }
+
+    /// Whether it gets such connections in its role.
+    fn serves(&self, purpose: Purpose) -> bool {
+        match purpose {
+            Purpose::Management => true,
+            Purpose::Replication | Purpose::Rewind => self.acts_as != ServerRole::Replica,
+            Purpose::Timeline => self.acts_as != ServerRole::Primary || !self.settings.has_role_settings,
+        }
     }
 
     /// Whether it publishes a loopback address, as all members on one machine do.
@@ -322,7 +357,7 @@ impl<'a> Server<'a> {
         let of_patroni = |purpose| Some((wanted(purpose, self.own_origins(purpose)?), &[][..]));
         let mut all: Vec<(Wanted, &[String])> = of_patroni(Purpose::Management).into_iter().collect();
         // A line for other clients shows that there are other members.
-        if is_alone && (is_trial || !self.lets_others_in()) {
+        if is_alone && (is_trial || !(self.lets_others_in() || self.settings.has_role_settings)) {
             return all;
         }
         all.extend(of_patroni(Purpose::Timeline));
@@ -337,6 +372,7 @@ impl<'a> Server<'a> {
                 addresses.map(|(address, names)| (wanted(purpose, vec![Origin::Address(*address)]), &names[..])),
             );
         }
+        all.retain(|(wanted, _)| self.serves(wanted.purpose));
         all
     }
 
@@ -361,7 +397,10 @@ impl<'a> Server<'a> {
 
     /// A setting that no other program fills in.
     pub fn setting(&self, path: &[&str]) -> Option<&'a Setting> {
-        let setting = self.settings.settings.at(path)?;
+        let setting = match path {
+            ["postgresql", "parameters", name] => self.settings.parameter(self.acts_as, name)?,
+            _ => self.settings.settings.at(path)?,
+        };
         let is_unknown = match &setting.origin {
             effective::Origin::Written { span, .. } => self.sources.get(span.source).is_filled_in(span.start, span.end),
             _ => false,
@@ -398,6 +437,7 @@ impl<'a> Server<'a> {
         let text = if rejecting.is_some() { "rejected here" } else { "no line accepts it" }.to_owned();
         Denial {
             server: self.name.clone(),
+            key: self.key.to_owned(),
             label: Label { span: rejecting.map_or(self.list, |index| self.spans[index]), text },
             is_rejected: rejecting.is_some(),
             is_file: self.is_file,
@@ -431,17 +471,20 @@ fn is_own(origin: Origin) -> bool {
 }
 
 /// The lines that the node has, and whether Patroni writes them once: the node's own, those of the cluster, or those that
-/// `initdb` leaves and `bootstrap.pg_hba`, unless the cluster is made of a copy, which brings others.
-fn used<'a>(scene: &Scene<'a>, configuration: &'a LocalConfiguration) -> Option<(&'a Entry, bool)> {
-    let entry = |section: Option<&'a Node>| {
-        section?.as_mapping()?.entry("pg_hba").filter(|entry| python::truthy(&entry.value.value))
+/// `initdb` leaves and `bootstrap.pg_hba`, unless the cluster is made of a copy, which brings others. The first of `keys` that
+/// has lines counts.
+fn used<'a>(scene: &Scene<'a>, configuration: &'a LocalConfiguration, keys: [&str; 2]) -> Option<(&'a Entry, bool)> {
+    let entry = |section: Option<&'a Node>, key: &str| {
+        section?.as_mapping()?.entry(key).filter(|entry| python::truthy(&entry.value.value))
     };
     let file = configuration.document.as_ref()?;
     let dynamic = scene.dynamic().or_else(|| bootstrap(configuration));
     let section = file.get("bootstrap");
     let is_initdb =
         section.and_then(|section| section.get("method")).is_none_or(|method| method.as_str() == Some("initdb"));
-    let lasting = entry(file.get("postgresql")).or_else(|| entry(dynamic?.node.get("postgresql")));
-    let once = || entry(section.filter(|_| is_initdb)).map(|entry| (entry, true));
+    let lasting = keys
+        .into_iter()
+        .find_map(|key| entry(file.get("postgresql"), key).or_else(|| entry(dynamic?.node.get("postgresql"), key)));
+    let once = || entry(section.filter(|_| is_initdb), "pg_hba").map(|entry| (entry, true));
     lasting.map(|entry| (entry, false)).or_else(once)
 }

@@ -3,10 +3,10 @@
 use crate::decision::access::{Access, Origin, Request, Target, access};
 use crate::model::postgresql::hba::{self, Record};
 use crate::rules::facts::Subject;
-use crate::rules::functions::Hit;
 use crate::rules::functions::operators::managed;
 use crate::rules::functions::security::hba::Lines;
 use crate::rules::functions::security::hba::reach::{member_address, streaming_members};
+use crate::rules::functions::{Hit, roles};
 
 /// The members whose replication connections the list refuses, as `clients`; there are none if it refuses all other hosts and no
 /// address is known.
@@ -21,7 +21,9 @@ fn refusal(subject: &Subject<'_>) -> Option<Hit> {
     (scene.configurations.is_empty() && managed(subject).is_none()).then_some(())?;
     let section = subject.dynamic?.node.get("postgresql")?;
     section.at(&["parameters", "hba_file"]).is_none().then_some(())?;
-    let list = section.as_mapping()?.entry("pg_hba")?;
+    // The replicas stream from the leader.
+    let key = roles::keys_of_leader(subject, "pg_hba").into_iter().find(|key| section.get(key).is_some())?;
+    let list = section.as_mapping()?.entry(key)?;
     let lines = Lines::of(&list.value, "pg_hba", false, &scene.snapshot.sources).filter(|it| !it.text.is_open)?;
     let major = hba::reading_major(subject.postgres());
     let mut rules = Vec::new();
@@ -47,5 +49,5 @@ fn refusal(subject: &Subject<'_>) -> Option<Hit> {
     let is_streaming = |name: &String| streaming.contains(name.as_str());
     let is_contradicted = clients.iter().any(is_streaming) || clients.is_empty() && !streaming.is_empty();
     let hit = Hit::at(list.key.span, "").with("clients", clients).with("networks", networks);
-    Some(hit.with("is_contradicted", is_contradicted))
+    Some(hit.with("is_contradicted", is_contradicted).with("key", key))
 }
