@@ -185,13 +185,13 @@ impl Simulation {
     fn puts_off_race(&mut self, me: usize) -> bool {
         let has_candidate = self.request().and_then(FailoverKey::candidate).is_some();
         let node = &mut self.nodes[me];
-        let backoff = millis(node.config.primary_race_backoff_seconds);
+        let backoff_seconds = node.config.primary_race_backoff_seconds;
         let is_exempt =
             has_candidate || node.config.paused || node.config.standby_cluster || node.postgres == Postgres::Primary;
-        let applies = 0 < backoff && node.behaviours.has(Behaviour::RaceBackoff) && !is_exempt;
+        let applies = 0 < backoff_seconds && !is_exempt;
         let Some(last_lsn) = node.process.last_lsn.filter(|_| applies) else { return false };
         let waited = self.now - *node.process.backs_off_since.get_or_insert(self.now);
-        let left = backoff - waited;
+        let left = millis(backoff_seconds) - waited;
         let receives = matches!(node.link, Link::Streaming | Link::Hanging(_)) && last_lsn < node.position.lsn;
         if node.loop_wait() <= waited && !(0 < left && receives) {
             return false;
