@@ -41,6 +41,7 @@ use crate::rules::causes::pages::CausePages;
 use crate::rules::causes::{self, Explained};
 use crate::rules::guard::Guard;
 use crate::rules::mistakes::mistakes_in_settings;
+use crate::rules::possible_bugs;
 use crate::rules::registry::Registry;
 
 impl Analysis {
@@ -235,6 +236,14 @@ impl Analysis {
         }
         report.coverage.add_gaps(unknowns_about(Premise::ClientLogin));
         report.key_changes = std::mem::take(&mut ticket.key_changes);
+        // With the state of the cluster, the rules themselves decide which bugs it has.
+        let has_state = snapshot.clusters.iter().any(ClusterSnapshot::has_own_state);
+        // An incident that is only guessed from the words has neither a time nor a request.
+        let has_output = report.diagnosis.incidents.iter().any(|it| it.time.is_some() || it.is_requested());
+        if snapshot.is_for_diagnosis && ticket.has_prose && !has_state && !has_output && !report.has_cause() {
+            let releases = given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
+            report.possible_bugs = possible_bugs::find(self.registry().rules(), &ticket.described, &releases);
+        }
         report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
         report.coverage.add_gaps(nothing_to_diagnose(&report, snapshot));
         let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
@@ -352,6 +361,7 @@ fn unanswered(report: &diagnosis::Report, ticket: &Ticket, snapshot: &Snapshot) 
         || events.iter().any(|event| event.class == EventClass::State && !event.has("patroni.lock_owner"))
         || snapshot.clusters.iter().any(|cluster| cluster.leader().is_some());
     let reason = match (runs, report.findings.is_empty()) {
+        _ if !report.possible_bugs.is_empty() => "it has no output that confirms the known bug",
         (true, true) if ticket.has_prose && diagnosis.incidents.is_empty() => UNREAD_SENTENCES,
         (true, true) => return None,
         (true, false) if !ticket.has_prose => return None,

@@ -11,6 +11,7 @@
 mod attempt;
 pub mod cause;
 pub mod chain;
+pub(crate) mod described;
 pub(crate) mod disk_usage;
 pub mod facts;
 pub(crate) mod history;
@@ -61,6 +62,8 @@ pub struct Incident {
     pub leader: Option<String>,
     /// The candidate that was asked for.
     pub candidate: Option<String>,
+    /// The site that was asked for instead of a candidate.
+    pub site: Option<String>,
     /// The member that became the leader.
     pub winner: Option<String>,
     /// How it ended.

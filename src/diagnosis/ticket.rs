@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::diagnosis::described::DescribedCluster;
 use crate::diagnosis::disk_usage::DiskUsage;
 use crate::diagnosis::primaries;
 use crate::evidence::key_changes::KeyChange;
@@ -9,6 +10,7 @@ use crate::logs::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::forms::{host_in_prompt, sql_rows_within};
 use crate::parse::pasted_report;
+use crate::parse::sentence::is_sentence;
 use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
@@ -51,6 +53,8 @@ pub struct Ticket {
     pub(crate) key_changes: Vec<KeyChange>,
     /// Whether a table or a dump shows a failure of the whole cluster, so that nothing has to be guessed from the words.
     pub(crate) shows_failure: bool,
+    /// What its words say about the cluster, and about the commands that were tried.
+    pub(crate) described: DescribedCluster,
     /// What `df` printed.
     pub(crate) disk_usage: Option<DiskUsage>,
     /// The rows that psql printed, each with the host in its prompt.
@@ -83,28 +87,12 @@ impl Ticket {
             primaries: primaries::in_session(&lines),
             has_prose: has_description(lines_with_places, files),
             mentioned: names(&mut asking.clone()),
+            described: DescribedCluster::of(&lines),
             disk_usage: DiskUsage::of(&lines),
             sql_rows: rows.collect(),
             ..Self::default()
         }
     }
-}
-
-/// Whether a line is mostly words. Chinese and Japanese have no blanks between theirs.
-fn is_sentence(line: &str) -> bool {
-    const MIN_WORDS: usize = 4;
-    let is_word = |word: &&str| {
-        word.trim_matches(['.', ',', '?', '!', ':', '`'])
-            .chars()
-            .all(|it| it.is_alphabetic() || matches!(it, '_' | '\''))
-    };
-    let (words, all) = (line.split_whitespace().filter(is_word).count(), line.split_whitespace().count());
-    let ideographs = line.chars().filter(|letter| ('\u{3040}'..='\u{9fff}').contains(letter)).count();
-    let is_python_warning =
-        line.split(' ').next().is_some_and(|place| place.contains(".py:")) && line.contains("Warning: ");
-    !line.starts_with([' ', '\t'])
-        && !is_python_warning
-        && (MIN_WORDS <= words && 3 * all <= 4 * words || 2 * MIN_WORDS <= ideographs)
 }
 
 /// Whether somebody describes something in these files. The output of a command is no description, nor is a README or a saved report beside other files.

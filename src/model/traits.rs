@@ -34,4 +34,6 @@ pub enum Trait {
     Malfunction,
     /// It says what has failed, and not why, so another problem of the same member can be its cause.
     Symptom,
+    /// The members' configurations decide it, so it also runs on the cluster that a repository would start.
+    Derivable,
 }

@@ -36,6 +36,7 @@ pub mod purpose;
 pub mod python;
 pub mod release_mentions;
 pub mod secrets;
+pub mod sentence;
 pub mod shell;
 pub mod shell_commands;
 pub mod shell_text;

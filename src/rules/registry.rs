@@ -120,12 +120,17 @@ impl Registry {
 
     /// The rule on the bug that this pull request of Patroni fixes.
     pub fn on_fix(&self, pull_request: &str) -> Option<&Rule> {
-        let address = format!("https://github.com/patroni/patroni/pull/{pull_request}");
-        self.rules.iter().find(|rule| rule.page().sources.iter().any(|source| *source == address))
+        self.rules.iter().find(|rule| rule.is_fixed_by(pull_request))
     }
 }
 
 impl Rule {
+    /// Whether it is about the bug that this pull request of Patroni fixes.
+    pub(super) fn is_fixed_by(&self, pull_request: &str) -> bool {
+        let address = format!("https://github.com/patroni/patroni/pull/{pull_request}");
+        self.page().sources.iter().any(|source| *source == address)
+    }
+
     /// Whether it comes with patrolint.
     pub(super) fn is_built_in(&self) -> bool {
         !self.encoded.is_empty()

@@ -7,9 +7,9 @@ use crate::model::cluster::{Restriction, SyncKey};
 use crate::model::command::CommandTarget;
 use crate::model::config::global::SupposedSetting;
 use crate::parse::shell::quoted;
-use crate::words::losses;
 use crate::words::phrase::{exact_wal_size, listed, sentence};
 use crate::words::prediction::{outcome, setting, verb};
+use crate::words::{losses, workarounds};
 
 /// A member is also absent while its Patroni runs and its PostgreSQL fails.
 pub(super) const HOW_TO_BRING_BACK: &str = "start Patroni if it is down; otherwise fix what stops PostgreSQL";
@@ -25,6 +25,10 @@ pub fn instruction(way: &Way) -> String {
 }
 
 fn with_wait(mut action: String, way: &Way) -> String {
+    // A workaround names its own wait, which is the same in every command.
+    if matches!(way.measure, Measure::Workaround(_)) {
+        return action;
+    }
     if let Some(count) = needed_node_count(way) {
         action.push_str(&format!(", make sure that synchronous_node_count is at least {count}"));
     }
@@ -66,6 +70,7 @@ fn action(measure: &Measure) -> String {
             None => format!("{} without naming a candidate", verb(*kind)),
         },
         Measure::FailoverAfterLoss(candidate) => format!("fail over to {candidate} manually"),
+        Measure::Workaround(workaround) => workarounds::action(workaround),
         Measure::Upgrade { leader, release, or_newer } => {
             let newer = if *or_newer { " or newer" } else { "" };
             format!("upgrade Patroni on the leader {leader} to {release}{newer}")
@@ -84,6 +89,7 @@ fn side_effect(measure: &Measure) -> Option<String> {
         SupposedSetting::AsynchronousMode => "any later failover can lose recent commits",
         SupposedSetting::NotStrict => "without a standby, commits then exist only on the leader",
         SupposedSetting::MaximumLag(_) => "a replica that is this far behind can then be promoted",
+        SupposedSetting::CrossSite(_) => "commits can then be confirmed in other sites than now",
         SupposedSetting::Pause(_) | SupposedSetting::FailsafeMode => return None,
     };
     Some(effect.to_owned())
@@ -105,7 +111,16 @@ pub fn risks(way: &Way) -> Vec<String> {
     }
     risks.extend(needed_node_count(way).map(|count| format!("Commits then wait for {count} standbys.")));
     risks.extend(side_effect(&way.measure).as_deref().map(sentence));
+    if let Measure::Workaround(workaround) = &way.measure {
+        risks.push(workarounds::risk(workaround));
+    }
     risks
+}
+
+/// How to get back to the former state after a workaround, in a sentence.
+pub fn rollback(way: &Way) -> Option<String> {
+    let Measure::Workaround(workaround) = &way.measure else { return None };
+    Some(workarounds::rollback(workaround))
 }
 
 /// `/sync lists pg2 and pg3 with quorum 1`
@@ -127,6 +142,7 @@ pub fn command(measure: &Measure, target: &CommandTarget) -> Option<String> {
     Some(match measure {
         Measure::AwaitSync | Measure::AwaitWal(_) => target.patronictl("list", ""),
         Measure::BringBack(_) | Measure::NameLeader(_) | Measure::Upgrade { .. } => return None,
+        Measure::Workaround(workaround) => return workarounds::command(workaround, target),
         Measure::Set(SupposedSetting::Pause(false)) => target.patronictl("resume", ""),
         Measure::Set(setting) => {
             target.patronictl("edit-config", &format!("-s {}", self::setting(setting).replace(": ", "=")))

@@ -121,7 +121,9 @@ impl Input {
                 *self = self.clone().without(&lost);
                 return Question::failover_to(name);
             }
-            Measure::NameLeader(_) | Measure::Upgrade { .. } => panic!("{:?} is not among these inputs", way.measure),
+            Measure::NameLeader(_) | Measure::Workaround(_) | Measure::Upgrade { .. } => {
+                panic!("{:?} is not among these inputs", way.measure)
+            }
         }
         question.clone()
     }

@@ -4,6 +4,7 @@ mod ansible;
 mod certainty;
 mod charts;
 mod checkouts;
+mod derived;
 mod discovery;
 mod findings;
 mod noise;

@@ -38,7 +38,8 @@ fn every_configuration_has_the_findings_that_it_deserves() {
         let mut surplus = Vec::new();
         for (_, _, outcome) in check(&registry, &snapshot, given) {
             let Outcome::Checked(findings) = outcome else { continue };
-            for finding in findings {
+            // The bugs that a release has in any cluster say nothing about these configurations.
+            for finding in findings.into_iter().filter(|finding| finding.latent_in.is_none()) {
                 let told = place(folder, &snapshot, &finding);
                 assert!(!format!("{finding:?}").contains(SECRET), "{told} tells a secret");
                 match missing.iter().position(|expected| *expected == told) {

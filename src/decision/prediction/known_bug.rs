@@ -78,7 +78,8 @@ impl KnownBug {
         evaluate(&fixed, question).accepted.then(|| Self::fixed_by(Behaviour::SwitchIsNoLag, has_bug))?
     }
 
-    fn of_candidate(world: &World, question: &Question, evaluation: &Evaluation) -> Option<Self> {
+    /// A leader that refuses the named candidate, and would accept it with the fix.
+    pub(super) fn of_candidate(world: &World, question: &Question, evaluation: &Evaluation) -> Option<Self> {
         if evaluation.gate != Some(Gate::Leader) || !Self::refuses_named_candidates(world.leader_version()) {
             return None;
         }

@@ -6,6 +6,7 @@ use crate::decision::prediction::crash::after_loss;
 use crate::decision::prediction::evaluation::evaluate;
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::question::{MAXIMUM_TRIED, Question, Via};
+use crate::decision::prediction::workaround::{Workaround, WorkaroundKind};
 use crate::decision::quorum::outlook::settle;
 use crate::evidence::node::Origin;
 use crate::evidence::world::World;
@@ -32,6 +33,8 @@ pub enum Measure {
     Request(Kind, Request),
     /// Fail over to this member with patronictl, once the nodes in question are lost.
     FailoverAfterLoss(String),
+    /// Get around the bug that refuses named candidates.
+    Workaround(Box<Workaround>),
     /// Upgrade Patroni on the leader.
     Upgrade {
         /// The leader.
@@ -49,6 +52,10 @@ impl Measure {
         match self {
             Self::Request(kind, request) => Some((*kind, request.clone())),
             Self::FailoverAfterLoss(candidate) => Some((Kind::Failover, immediate(None, Some(candidate)))),
+            Self::Workaround(workaround) if workaround.kind == WorkaroundKind::OmitCandidate => {
+                let leader = workaround.cluster.as_ref().map(|cluster| cluster.leader.as_str());
+                Some((Kind::Switchover, immediate(leader, None)))
+            }
             _ => None,
         }
     }
@@ -103,6 +110,7 @@ impl Measure {
             Self::FailoverAfterLoss(candidate) => {
                 vec![(after_loss(world, &lost(world, question)), Question::failover_to(candidate))]
             }
+            Self::Workaround(workaround) => workaround.applied(world, question),
             Self::Upgrade { leader, release, .. } => {
                 let mut upgraded = world.clone();
                 upgraded.suppose_release(*release, |name, _| name == leader);

@@ -10,8 +10,10 @@ use crate::decision::prediction::cost;
 use crate::decision::prediction::evaluation::{Evaluation, Outcome, evaluate};
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::gate::Gate;
+use crate::decision::prediction::known_bug::KnownBug;
 use crate::decision::prediction::measure::{Measure, immediate, lost, node_count_including};
 use crate::decision::prediction::question::{MAXIMUM_TRIED, Question, Via};
+use crate::decision::prediction::workaround::Workaround;
 use crate::evidence::world::World;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Restriction, SyncKey, SyncState};
@@ -99,6 +101,11 @@ fn stops_writes(losses: Option<&Losses>) -> bool {
 pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, losses: Option<&Losses>) -> Vec<Way> {
     if evaluation.accepted && !stops_writes(losses) {
         return Vec::new();
+    }
+    if KnownBug::of_candidate(world, question, evaluation).is_some() {
+        // The leader may be about to lower the quorum by itself.
+        let wait = advisable(world, question, Measure::AwaitSync);
+        return wait.into_iter().chain(Workaround::ways(world, question)).collect();
     }
     let search = Search { world, question, evaluation };
     let open = |measure: Measure| {

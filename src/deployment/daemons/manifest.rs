@@ -46,7 +46,8 @@ pub(super) fn daemons(files: &Files, file: &str, deployment: &Deployment) -> Vec
             let workload = Workload { files, file, deployment, spec };
             let Some(daemon) = Some(workload.daemon(container)).filter(|daemon| files.keeps(daemon)) else { continue };
             let scope = daemon.variables.get("PATRONI_SCOPE").and_then(|scope| scope.value.as_deref());
-            let pod = pod::facts(files, pod::Object { file, deployment, node }, container, scope);
+            let mut pod = pod::facts(files, pod::Object { file, deployment, node }, container, scope);
+            pod.extend(pod::replicas(pod::Object { file, deployment, node: document }));
             daemons.push(Daemon { pod, ..daemon });
         }
     }

@@ -33,6 +33,8 @@ pub enum PodFact {
     Selector(String, String),
     /// The Service with the name of the scope has ports of these names.
     Ports(Vec<String>),
+    /// Its workload runs so many pods like it.
+    Replicas(i128),
 }
 
 /// An object of a manifest.
@@ -59,6 +61,12 @@ pub(super) fn facts(files: &Files, pod: Object<'_>, container: &Node, scope: Opt
         .chain(of_services)
         .flatten()
         .collect()
+}
+
+/// The number of pods that a workload runs, if its manifest states it.
+pub(super) fn replicas(workload: Object<'_>) -> Option<(Place, PodFact)> {
+    let (place, count) = workload.entry(&["spec"], "replicas").filter(|(_, count)| count.is_known())?;
+    Some((place, PodFact::Replicas(python::int(&count.node.value)?)))
 }
 
 /// The objects in the folder of a file, and whether these are all.

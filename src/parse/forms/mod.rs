@@ -100,6 +100,7 @@ pub use crate::parse::forms::names::{FileName, Vocabulary};
 pub use crate::parse::forms::other_tools::{is_of_proxy, may_be_output, of_lines as tool_of_yaml};
 pub(crate) use crate::parse::forms::psql_table::rows_within as sql_rows_within;
 pub(crate) use crate::parse::forms::session::{command as prompted_command, host_in_prompt};
+pub(crate) use crate::parse::forms::unbordered::ROLES as MEMBER_ROLES;
 pub use crate::parse::forms::unevaluated::is_whole_configuration;
 pub use crate::parse::forms::unfinished::completed;
 
@@ -312,7 +313,8 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
                 || is_of_a_form(file, &text, &problem)
                 || is_bound && may_matter(text.as_bytes());
             let is_foreign = !is_known_form && !is_bound;
-            let unevaluated = if is_foreign { not_evaluated(text.as_bytes()) } else { None };
+            let is_foreign_code = is_foreign && !unevaluated::is_description(file, &text);
+            let unevaluated = if is_foreign_code { not_evaluated(text.as_bytes()) } else { None };
             let unexplained =
                 || Some(fail(Problem::Unexplained(grave::first_line(&text).filter(|_| is_foreign)?), true));
             Err(unevaluated.or_else(unexplained).unwrap_or_else(|| fail(problem, is_known_form)))

@@ -7,6 +7,7 @@ use memchr::memmem;
 use regex::bytes::Regex;
 
 use crate::parse::deployment::operator;
+use crate::parse::sentence::is_sentence;
 
 /// Languages in which the whole configuration is written, with no template beside it.
 const GENERATORS: [&str; 6] = [".cue", ".dhall", ".jsonnet", ".libsonnet", ".nix", ".pkl"];
@@ -57,6 +58,14 @@ pub(super) fn setting(path: &str, bytes: &[u8]) -> Option<&'static str> {
     let names_patroni =
         path.contains("patroni") || ["patroni", "Patroni", "PATRONI", "spilo"].into_iter().any(contains);
     if names_patroni || assigned.len() > 1 { assigned.first().copied() } else { None }
+}
+
+/// Whether a person tells of the settings in this text, as in a ticket, so that no configuration is generated from it.
+pub(super) fn is_description(file: super::FileName<'_>, text: &str) -> bool {
+    // A script or a Dockerfile has no extension either, and its commands can read like sentences.
+    let is_script = text.starts_with("#!") || text.lines().any(|line| line.starts_with("FROM "));
+    let mut lines = text.lines().filter(|line| !line.starts_with(['#', '/', ';']));
+    file.can_be_prose() && !is_script && lines.any(is_sentence)
 }
 
 /// A field that this file sets in an operator's resource, if it is written in one of the [`GENERATORS`] or in Terraform.

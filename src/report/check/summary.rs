@@ -97,6 +97,8 @@ pub(super) fn closing_lines(report: &Report<'_>, groups: &[FindingGroup<'_>], de
         let count = grouped(report.omitted.iter().map(|it| &it.finding), snapshot).len();
         // One of these notes says that a template was checked only in part, which an OK must not hide.
         let usual = report.omitted.iter().filter(|it| it.reason == OmissionReason::Usual);
+        // Known bugs are too many to name.
+        let usual = usual.filter(|it| it.finding.latent_in.is_none());
         let rules = BTreeSet::from_iter(usual.map(|it| format!("{} {}", it.finding.code, it.finding.slug)));
         let rules = Vec::from_iter(rules).join(", ");
         let named = if rules.is_empty() { rules } else { format!(" ({rules})") };

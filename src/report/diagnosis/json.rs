@@ -15,6 +15,7 @@ use crate::logs::material::{Material, RepeatedError};
 use crate::logs::timeline::LogEvent;
 use crate::parse::log::Stamp;
 use crate::parse::log::{LogLevel, Program};
+use crate::report::diagnosis::possible_bugs::PossibleBugDocument;
 use crate::report::diagnosis::{Report, timeline};
 use crate::report::prediction::json::KnownBugDocument;
 use crate::report::status::machine::ConditionDocument;
@@ -45,6 +46,7 @@ pub(crate) fn document(report: &Report) -> Document<'_> {
             .iter()
             .map(|it| FindingDocument { code: &it.code, message: &it.message, help: it.help.as_deref() })
             .collect(),
+        possible_bugs: report.possible_bugs.iter().map(PossibleBugDocument::of).collect(),
         errors: material.errors.iter().map(|error| error_document(material, error)).collect(),
         clocks: material.timeline.clock_notes.iter().map(timeline::clock_note).collect(),
         key_changes: &report.key_changes,
@@ -84,6 +86,9 @@ pub struct Document<'a> {
     unknown_lines: Option<usize>,
     /// The mistakes in settings that `patrolint check` finds in the same input.
     findings: Vec<FindingDocument<'a>>,
+    /// The known bugs that fit the words of a ticket whose output shows no failure, the likeliest first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    possible_bugs: Vec<PossibleBugDocument<'a>>,
     /// Errors of Patroni that are no incident by themselves, each kind once.
     errors: Vec<ErrorDocument<'a>>,
     /// What was inferred or assumed about time zones and clocks, one sentence each.
@@ -155,6 +160,9 @@ struct IncidentDocument<'a> {
     leader: Option<&'a str>,
     /// As requested.
     candidate: Option<&'a str>,
+    /// Present if the request names a site instead of a candidate.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    site: Option<&'a str>,
     /// The member that became the leader.
     winner: Option<&'a str>,
     outcome: Outcome,
@@ -398,6 +406,7 @@ fn incident_document<'a>(
         action: incident.action,
         leader: incident.leader.as_deref(),
         candidate: incident.candidate.as_deref(),
+        site: incident.site.as_deref(),
         winner: incident.winner.as_deref(),
         outcome: incident.outcome,
         gate: incident.gate,

@@ -4,6 +4,7 @@ pub mod json;
 mod key_changes;
 mod logs_read;
 pub(super) mod order;
+mod possible_bugs;
 mod present;
 mod quotation;
 pub mod text;
@@ -32,6 +33,7 @@ use crate::report::prediction::BugRule;
 use crate::report::status::Status;
 use crate::rules::causes::decisions;
 use crate::rules::causes::pages::CausePages;
+use crate::rules::possible_bugs::PossibleBug;
 use crate::words::diagnosis as words;
 
 static OF_STATE: LazyLock<Explanation> = LazyLock::new(|| Explanation { is_ongoing: true, ..Explanation::default() });
@@ -51,6 +53,8 @@ pub struct Report {
     pub findings: Vec<Problem>,
     /// The state of the cluster, if it was observed after all that the logs tell of. It then gives the verdict.
     pub(crate) present: Option<Arc<Status>>,
+    /// The known bugs that fit the words of a ticket whose output shows no failure.
+    pub(crate) possible_bugs: Vec<PossibleBug>,
     /// One for each incident.
     pub(crate) explanations: Vec<Explanation>,
     /// The changes in the DCS that a capture shows, the oldest first.
@@ -110,6 +114,7 @@ impl Report {
             has_timeline: false,
             left_out: Vec::new(),
             findings: Vec::new(),
+            possible_bugs: Vec::new(),
             explanations,
             present: None,
             key_changes: Vec::new(),

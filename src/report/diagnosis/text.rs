@@ -7,7 +7,7 @@ use crate::logs::timeline::LogEvent;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::{RankedFailure, kinds};
 use crate::report::diagnosis::quotation::cut;
-use crate::report::diagnosis::{Report, is_success, key_changes, logs_read, present, timeline};
+use crate::report::diagnosis::{Report, is_success, key_changes, logs_read, possible_bugs, present, timeline};
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
@@ -110,6 +110,7 @@ pub fn history(report: &Report, detail: Detail) -> Document<'static> {
     if !report.has_timeline {
         key_changes::add(&mut text.out, report);
     }
+    possible_bugs::add(&mut text.out, &report.possible_bugs);
     text.mistakes();
     if !has_newer_errors {
         text.unexplained_errors();
@@ -485,6 +486,19 @@ impl Text<'_> {
 
     /// The commands for an input in which something is wrong that no page knows.
     fn what_to_fetch(&mut self) {
+        let confirming = possible_bugs::confirming_commands(&self.report.possible_bugs);
+        if !confirming.is_empty() {
+            self.out.heading(0, "To confirm, run these commands and pass their output to patrolint check");
+            for command in confirming {
+                self.command(2, command);
+            }
+            self.explain_placeholders(2);
+            self.out.gap();
+            // Only a log shows whether the event has occurred at which a latent bug takes effect.
+            if self.report.possible_bugs.iter().all(|bug| !bug.is_latent) {
+                return;
+            }
+        }
         if !self.report.has_unexplained_input() || self.report.has_failure() {
             return;
         }

@@ -3,14 +3,17 @@
 use minijinja::{Error, Value};
 
 use crate::decision::prediction::Gate;
-use crate::diagnosis::cause::{Cause, Reason};
+use crate::decision::prediction::workaround::Workaround;
+use crate::diagnosis::cause::{Cause, Reason, ReasonKind};
 use crate::diagnosis::chain::{Advice, DescribedCause};
 use crate::diagnosis::{Incident, Outcome, Possible};
 use crate::evidence::UNNAMED;
+use crate::model::command::CommandTarget;
 use crate::rules::causes::page::{AdviceTemplate, CausePage, DECISION_PREFIX};
 use crate::rules::causes::pages::CausePages;
 use crate::rules::expression::mapping;
 use crate::words::phrase::size;
+use crate::words::workarounds;
 
 /// Describes the proved and the possible reasons of an incident. An error has the code of a page that cannot be evaluated, and why.
 pub(crate) fn describe(
@@ -37,9 +40,16 @@ pub(crate) fn describe(
             .all()
             .rev()
             .filter(|page| page.front.event.iter().any(|id| id.strip_prefix(DECISION_PREFIX) == Some(name)));
-        own.find_map(|page| {
+        let mut described = own.find_map(|page| {
             filled_in(page, cause, &names).map_err(|error| (page.front.code.clone(), error.to_string())).transpose()
-        })
+        })?;
+        if let Ok(described) = &mut described
+            && reason.kind == ReasonKind::QuorumBug
+        {
+            let target = CommandTarget::of_scope(scope.unwrap_or(UNNAMED), None);
+            described.fixes.extend(Workaround::in_general(member).iter().map(|it| workarounds::advice(it, &target)));
+        }
+        Some(described)
     });
     described.collect()
 }

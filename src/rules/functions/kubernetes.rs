@@ -13,6 +13,7 @@ pub fn pod_facts(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
             PodFact::Rights(granted) => hit("rights").with("granted", granted),
             PodFact::Selector(label, value) => hit("selector").with("label", label).with("value", value),
             PodFact::Ports(names) => hit("ports").with("ports", names),
+            PodFact::Replicas(count) => hit("replicas").with("count", count),
         }
     });
     Ok(hits.collect())
