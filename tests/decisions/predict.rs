@@ -52,6 +52,58 @@ fn captures() -> Vec<PathBuf> {
     folders
 }
 
+/// A dump of Patroni 5.0.0 in which a leads, b is beside it in dc1, and c is in dc2 and has the highest priority.
+fn dump_with_sites(name: &str, config: &Value, sync: &Value) -> String {
+    let member = |name: &str, site: &str, priority: u32| {
+        let role = if name == "a" { "primary" } else { "replica" };
+        let key = json!({
+            "api_url": format!("http://{name}:8008/patroni"), "state": "running", "role": role, "version": "5.0.0",
+            "site": site, "xlog_location": 500, "timeline": 1, "tags": {"failover_priority": priority},
+        });
+        format!("/service/demo/members/{name}\n{key}\n")
+    };
+    let members = [member("a", "dc1", 1), member("b", "dc1", 1), member("c", "dc2", 9)].concat();
+    let text = format!(
+        "/service/demo/config\n{config}\n/service/demo/initialize\n7\n/service/demo/leader\na\n{members}\
+         /service/demo/status\n{{\"optime\":500,\"current_site\":\"dc1\"}}\n/service/demo/sync\n{sync}\n"
+    );
+    crate::support::program::file(&crate::support::program::folder(&format!("sites-{name}")), "dump.txt", text)
+}
+
+#[test]
+fn a_switchover_stays_in_the_leaders_site_unless_it_names_another() {
+    let dump = dump_with_sites("race", &json!({"ttl": 30}), &json!({}));
+    assert_eq!(answer("predict switchover", &[&dump])["winners"], json!(["b"]));
+    assert_eq!(answer("predict switchover --patroni-version 4.1.6", &[&dump])["winners"], json!(["c"]));
+    assert_eq!(answer("predict switchover --site dc2", &[&dump])["winners"], json!(["c"]));
+    for refused in ["--site dc3", "--site dc2 --patroni-version 4.1.6"] {
+        assert_eq!(answer(&format!("predict switchover {refused}"), &[&dump])["gate"], "ctl", "{refused}");
+    }
+}
+
+#[test]
+fn a_switchover_to_a_site_counts_only_its_voters_toward_the_quorum() {
+    let sync = json!({"leader": "a", "quorum": 1, "sync_standby": "b,c"});
+    let dump = dump_with_sites("quorum", &json!({"synchronous_mode": "quorum"}), &sync);
+    let (code, stdout, _) = patrolint(&["predict", "switchover", "--site", "dc2", &dump]);
+    let text = Vec::from_iter(stdout.split_whitespace()).join(" ");
+    assert!(code == 1 && text.contains("counts only the 1 in the site dc2"), "{stdout}");
+    assert!(text.contains("patronictl switchover demo --candidate c"), "{stdout}");
+}
+
+#[test]
+fn primary_race_backoff_delays_every_race_without_a_candidate() {
+    let dump = dump_with_sites("backoff", &json!({"primary_race_backoff": 60}), &json!({}));
+    let says = |question: &str, expected: &str| {
+        let stdout = patrolint(&Vec::from_iter(question.split(' ').chain([dump.as_str()]))).1;
+        assert!(stdout.contains(expected), "{question}: {stdout}");
+    };
+    says("predict crash", "30 to 60 s");
+    says("predict crash --patroni-version 4.1.6", "20 to 40 s");
+    says("predict switchover", "up to 30 s");
+    says("predict switchover --candidate b", "up to 10 s");
+}
+
 #[test]
 fn explains_the_refusal_of_4_0_5() {
     let (code, stdout, stderr) = patrolint(&["predict", "switchover", "--candidate", "pg2", BUG]);
@@ -71,7 +123,8 @@ fn explains_the_refusal_of_4_0_5() {
     assert!(leader["log_lines"].as_array().expect("log lines").contains(&line));
     assert_eq!(document["known_bug"]["code"], "PTL801");
     assert_eq!(document["known_bug"]["fixed_in"], "4.0.6");
-    assert_eq!(document["ways"].as_array().expect("ways").len(), 3);
+    let ways = document["ways"].as_array().expect("ways");
+    assert_eq!(ways.iter().filter(|way| way["rollback"].is_string()).count(), 5);
 }
 
 #[test]

@@ -144,6 +144,7 @@ def new_postgresql(name, facts):
     pg.config._postgresql = pg
     pg.config.write_postgresql_conf = lambda *a, **kw: None
     pg.config.check_recovery_conf = lambda *a, **kw: (False, False)
+    pg.config.recovery_params_match = lambda member: bool(facts.get('follows_remote'))
     pg.slots_handler = SLOTS.SlotsHandler(pg)
     if hasattr(pg, 'sync_handler'):
         pg.sync_handler = pg.sync_handler.__class__(pg)

@@ -2,7 +2,7 @@
 """Records what real Patroni decides on generated scenarios, as fixtures for `cargo test`.
 
     tests/oracle/record.py [--seed N] [--count N] [--env DIR] [--kept DIR]
-    tests/oracle/record.py --loops [--seed N] [--count N] [--env DIR] [--kept DIR]
+    tests/oracle/record.py --loops | --sites [--seed N] [--count N] [--env DIR] [--kept DIR]
     tests/oracle/record.py --exhaustive [--env DIR] [--kept DIR]
 
 Runs `compare.py` on --count scenarios and keeps those that show something: every reason in every release, and every way in
@@ -12,6 +12,8 @@ releases from which on it has another answer: `[["2.0.0", …], ["3.2.0", …]]`
 such decision from there on. The same seed gives the same bytes.
 
 With --loops: the same of the scenarios for the whole HA loop, as fixtures/oracle/verdicts-loops.jsonl.gz.
+
+With --sites: the same of scenarios whose members have sites, as fixtures/oracle/verdicts-sites.jsonl.gz. The fixture has --count 400.
 
 With --exhaustive: what the newest release decides on every small cluster, as fixtures/oracle/exhaustive.gz: first the pieces
 that the clusters are made of, as JSON, then a line for each cluster, with its pieces, a tab, and the verdict.
@@ -49,6 +51,7 @@ def main():
     arguments.add_argument('--count', type=int, default=8000)
     arguments.add_argument('--exhaustive', action='store_true')
     arguments.add_argument('--loops', action='store_true')
+    arguments.add_argument('--sites', action='store_true')
     arguments.add_argument('--env', type=pathlib.Path, default=compare.TARGET / 'oracle')
     arguments.add_argument('--kept', type=pathlib.Path)
     options = arguments.parse_args()
@@ -56,7 +59,7 @@ def main():
         kept = options.kept or pathlib.Path(scratch)
         parts = ['loops'] if options.loops else [part for part in compare.PARTS if part != 'loops']
         run = ['--exhaustive', '--only', 'leader,race', newest()] if options.exhaustive else \
-            ['--seed', str(options.seed), '--count', str(options.count), '--only', ','.join(parts)]
+            ['--seed', str(options.seed), '--count', str(options.count), '--only', ','.join(parts), *['--sites'] * options.sites]
         if not options.kept:
             # What patrolint says does not matter here.
             subprocess.run([compare.HERE / 'compare.py', '--env', options.env, '--keep', kept, *run])
@@ -64,6 +67,8 @@ def main():
             record_exhaustive(kept)
         elif options.loops:
             write(FIXTURES / 'verdicts-loops.jsonl.gz', chosen(kept, RANDOM_LOOPS))
+        elif options.sites:
+            write(FIXTURES / 'verdicts-sites.jsonl.gz', chosen(kept, 0))
         else:
             record(kept)
 

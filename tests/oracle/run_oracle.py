@@ -661,6 +661,7 @@ def new_ha(p):
         _ha_template = dict(ha.__dict__)
     ha = HA.Ha.__new__(HA.Ha)
     ha.__dict__.update(_ha_template)
+    ha._FOLLOW_WAIT = 0                      # since 5.0.0 a wait for an event, which the frozen clock does not shorten
     ha.patroni, ha.state_handler, ha.dcs, ha.watchdog = p, p.postgresql, p.dcs, p.watchdog
     if 'global_config' in _ha_template:      # 3.0.3 .. 3.2.2: Ha.__init__ does the same
         ha.global_config = p.config.get_global_config(None)
