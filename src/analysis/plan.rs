@@ -13,6 +13,7 @@ use crate::decision::plan::{COURSES, Plan, Progress, Recorded};
 use crate::decision::prediction::open::{Dependency, Fact};
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::{Prediction, Question, Verdict};
+use crate::decision::quorum::sites::SiteLosses;
 use crate::decision::simulation::Simulation;
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::cluster_identity::{ClusterIdentity, IdentityFact};
@@ -21,6 +22,7 @@ use crate::evidence::premises::Premise;
 use crate::evidence::procedure_facts::ProcedureFacts;
 use crate::evidence::start_state::StartState;
 use crate::model::postgresql::version::PostgresVersion;
+use crate::model::unknown::UnknownKind;
 use crate::report::check;
 use crate::report::plan;
 use crate::report::plan::deployment::Deployment;
@@ -36,16 +38,23 @@ impl Analysis {
             (running < version.major()).then(|| UpgradeRequest::to(version))
         };
         match goal {
+            Goal::SwitchSite(site) => self.plan_from(&Goal::SwitchSite(self.site(site)?), None),
+            Goal::SwitchoverToSite(site) => self.plan_from(&Goal::SwitchoverToSite(self.site(site)?), None),
             Goal::Restore(request) => self.plan_restore(request),
             Goal::UpgradeMajor(request) => self.plan_upgrade(request),
             Goal::UpgradePostgres(text) if let Some(request) = newer_major(text) => self.plan_upgrade(&request),
+            Goal::UpgradePatroni(target) => self.add_release_changes(self.plan_from(goal, None)?, *target),
             _ => self.plan_from(goal, None),
         }
     }
 
     /// The report on a plan, without hazards, claims and predictions.
-    pub(super) fn report_on(&self, plan: Plan, coverage: Coverage) -> Result<plan::Report, AnalysisError> {
+    pub(super) fn report_on(&self, plan: Plan, mut coverage: Coverage) -> Result<plan::Report, AnalysisError> {
         let cluster = self.cluster()?;
+        // An unknown setting names the release already.
+        if !coverage.has(UnknownKind::UnknownRelease) {
+            coverage.add_gaps(cluster.unknowns_about(&Premise::KnownMajor, self.given));
+        }
         Ok(plan::Report {
             plan,
             scope: cluster.name().to_owned(),
@@ -59,6 +68,8 @@ impl Analysis {
             seen: Seen::of(cluster),
             start: StartState::of(cluster),
             outcome: None,
+            sites: SiteLosses::default(),
+            release_changes: None,
             deployment: Deployment { accepted: self.accepted.clone(), ..Deployment::of(&self.snapshot, cluster) },
             claims: Claims::default(),
             checks: RebuildChecks::default(),
@@ -78,7 +89,8 @@ impl Analysis {
         let flaws = flaws(cluster, &findings.findings);
         let facts = ProcedureFacts::of(&self.snapshot, cluster, self.given);
         let mut plan = Plan::of(goal, courses, &cluster.voided, flaws, facts, self.needs_margins);
-        plan.withdraw_guarantees(&self.predict(&Question::crash())?, &cluster.voided);
+        let crash = self.predict(&Question::crash())?;
+        plan.withdraw_guarantees(&crash, &cluster.voided);
         plan.spare_second_primary(&cluster.member_records(self.world(cluster)), &cluster.voided);
         if let Some(dcs) = &cluster.dcs {
             plan.respect_owners(&dcs.owners);
@@ -110,6 +122,10 @@ impl Analysis {
         let report = self.report_on(plan, coverage)?;
         let mut report =
             plan::Report { scope, progress, hazards, time_limits, depends_on, assumptions, seen, ..report };
+        // While the cluster is down, the next failure is a side issue.
+        if !goal.is_rescue() && !goal.begins_stopped() {
+            report.sites = self.site_losses(cluster, &crash);
+        }
         self.cover_plan(cluster, &findings, &mut report);
         Ok(report)
     }

@@ -37,7 +37,11 @@ impl Analysis {
         let mut condition = Condition::of(cluster, self.world(cluster), &findings.findings);
         condition.add(cluster.logged.iter().cloned());
         let crash = self.predict(&Question::crash())?;
+        let sites = self.site_losses(cluster, &crash);
         let mut status = Status::of(cluster, condition, overview, findings, crash, switchover);
+        status.sites = sites;
+        let nodes = self.world(cluster).nodes.iter();
+        status.member_sites = nodes.filter_map(|(name, node)| Some((name.clone(), node.local.site.clone()?))).collect();
         let with_bug = named.filter(|prediction| prediction.known_bug.is_some()).map(|prediction| prediction.verdict);
         status.refuses_named_candidates = with_bug == Some(Verdict::Refused);
         status.may_refuse_named_candidates = with_bug == Some(Verdict::Depends);

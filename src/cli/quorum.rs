@@ -24,9 +24,10 @@ pub struct Arguments {
     #[arg(long, value_name = "NUMBER", help_heading = "Requirement")]
     require: Option<usize>,
 
-    /// Members that fail together, such as dc1=pg1,pg2.
+    /// A site to test, such as dc1 or dc1=pg1,pg2.
     ///
-    /// Can be repeated. With --require, the cluster must also tolerate the failure of each site.
+    /// Can be repeated. The default is every site that the members report. With --require, the cluster must also tolerate the
+    /// failure of each of these sites.
     #[arg(long = "site", value_name = "SITE", value_parser = site, help_heading = "Requirement")]
     sites: Vec<Site>,
 
@@ -57,8 +58,16 @@ impl Arguments {
     }
 }
 
-/// `dc1=pg1,pg2`
+/// `dc1=pg1,pg2`, or only `dc1` for the members that report this site.
 pub(super) fn site(text: &str) -> Result<Site, String> {
+    if text.is_empty() || text.contains('=') {
+        return site_with_members(text);
+    }
+    Ok(Site { name: text.to_owned(), members: Vec::new() })
+}
+
+/// `dc1=pg1,pg2`
+pub(super) fn site_with_members(text: &str) -> Result<Site, String> {
     let (name, members) = text.split_once('=').ok_or("write it like dc1=pg1,pg2")?;
     let members: Vec<String> = members.split(',').map(|member| member.trim().to_owned()).collect();
     match members.iter().any(String::is_empty) || name.is_empty() {
@@ -104,6 +113,10 @@ fn report<'a>(arguments: &Arguments, analysis: &'a Analysis) -> Result<Report<'a
     members
         .try_for_each(|member| AnalysisError::need_member(cluster, member))
         .map_err(|error| arguments.input.failure(error))?;
-    (quorum.required, quorum.sites) = (arguments.require, arguments.sites.clone());
+    quorum.required = arguments.require;
+    if !arguments.sites.is_empty() {
+        let sites = arguments.sites.iter().map(|site| analysis.site(site));
+        quorum.sites = sites.collect::<Result<_, _>>().map_err(|error| arguments.input.failure(error))?;
+    }
     Ok(Report::Quorum(Box::new(quorum)))
 }

@@ -167,6 +167,11 @@ impl DcsServers {
         self.all.len().checked_sub(1).filter(|_| is_known).map(|others| others / 2)
     }
 
+    /// Whether all servers are known, and each runs on the host of a member.
+    pub(crate) fn are_on_member_hosts(&self) -> bool {
+        self.is_complete && self.all.iter().all(|server| !server.members.is_empty())
+    }
+
     /// The addresses of the servers on the host of a member.
     pub fn on_host_of(&self, member: &str) -> Vec<&str> {
         let on_host = self.all.iter().filter(|server| server.members.contains(member));

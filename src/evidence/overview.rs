@@ -9,6 +9,7 @@ use crate::evidence::world::{World, WorldNode};
 use crate::evidence::{ClusterSnapshot, Dcs, RestAnswer};
 use crate::input::source_map::SourceMap;
 use crate::model::command::CommandTarget;
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::parse::python;
 use crate::parse::tree::{Node, Span, Value};
 
@@ -77,6 +78,8 @@ pub enum Topic {
     Request,
     /// The servers of the DCS.
     DcsServers,
+    /// The sites that the members report. It is listed only if there is one.
+    Sites,
 }
 
 /// One statement: a value, and where it stands.
@@ -156,18 +159,30 @@ impl Collector<'_> {
             (_, is_quorum, is_strict) => {
                 let mode = if is_quorum { "quorum" } else { "on" };
                 let strict = if is_strict { ", strict" } else { "" };
-                format!("{mode}, synchronous_node_count {}{strict}", config.synchronous_node_count)
+                let cross_site = match config.synchronous_cross_site {
+                    CrossSiteMode::Any => String::new(),
+                    other => format!(", {}", other.name()),
+                };
+                format!("{mode}, synchronous_node_count {}{strict}{cross_site}", config.synchronous_node_count)
             }
         };
         let paused = if config.paused { "yes" } else { "no" };
-        vec![
+        let mut facts = vec![
             Known::of(Topic::Leader, [self.leader()]),
             Known::of(Topic::SynchronousMode, [setting("synchronous_mode", mode)]),
             Known::of(Topic::Sync, [self.sync()]),
             Known::of(Topic::Pause, [setting("pause", paused.to_owned())]),
             Known::of(Topic::Request, [self.request()]),
             Known::of(Topic::DcsServers, [self.dcs_servers()]),
-        ]
+        ];
+        facts.extend(self.sites().map(|sites| Known::of(Topic::Sites, [Some(sites)])));
+        facts
+    }
+
+    fn sites(&self) -> Option<Voice> {
+        let sites = self.world.sites().into_iter().map(|(site, members)| format!("{site} ({})", members.join(", ")));
+        let value = Vec::from_iter(sites).join(", ");
+        (!value.is_empty()).then(|| Voice { value, place: String::new() })
     }
 
     fn leader(&self) -> Option<Voice> {

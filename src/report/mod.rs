@@ -41,6 +41,7 @@ pub mod schema_v1;
 #[cfg_attr(not(feature = "cli"), allow(dead_code, reason = "the library uses only what the summary of a report needs"))]
 #[cfg(all(feature = "cli", feature = "online"))]
 pub(crate) mod setup;
+mod sites;
 pub mod status;
 pub(crate) mod summary;
 pub mod terminal;

@@ -72,6 +72,10 @@ pub fn obstacle(obstacle: &Obstacle, goal: &Goal) -> Objection {
             "there is no healthy leader that accepts writes",
             "Recover the cluster first. Run patrolint plan recover on the same input for the steps.",
         ),
+        Obstacle::OnlyStandby(name) => Objection::new(
+            format!("all commits would block until {name} has copied the data"),
+            "Let another standby confirm commits, or turn synchronous_mode_strict off for that time. Then plan again.",
+        ),
         Obstacle::ReplayPaused(name) => Objection::new(
             format!("WAL replay is paused on {name}"),
             format!("Run SELECT pg_wal_replay_resume() on {name}, then plan again."),
@@ -100,6 +104,9 @@ pub fn obstacle(obstacle: &Obstacle, goal: &Goal) -> Objection {
             "Plan the upgrade again on the cluster as it is now.",
         )
         .with("Streaming replication does not work between major versions."),
+        Obstacle::NoCandidate(leader) if goal.members() == std::slice::from_ref(leader) && goal.is_switchover() => {
+            Objection::new(format!("the leader {leader} is the only member of that site"), "Name another site.")
+        }
         Obstacle::NoCandidate(leader) => Objection::new(
             if goal.is_switchover() && !goal.members().is_empty() {
                 // The other replicas were not tried.
@@ -165,6 +172,7 @@ pub fn obstacle(obstacle: &Obstacle, goal: &Goal) -> Objection {
             format!("the Patroni version of {}", members.join(", ")),
             "look up the version with patronictl version, and pass it with --patroni-version",
         ),
+        Obstacle::BreakingChange { cause, remedy } => Objection::new(*cause, format!("{remedy} Then plan again.")),
         Obstacle::UnknownPostgres => Objection::new(
             "the version of PostgreSQL that the cluster runs",
             "look up the version with patronictl version, and pass it with --postgres-version",

@@ -267,6 +267,9 @@ pub fn choice(choice: &Choice<'_>) -> String {
         Choice::Chosen { confirmed: false } => "it was chosen, but is not confirmed yet".to_owned(),
         Choice::EnoughOthers { wanted } => format!("the leader needs only {wanted} and prefers others"),
         Choice::NoFailover => "it has the tag nofailover, so others come first".to_owned(),
+        Choice::OtherSitePreferred(mode) => format!("synchronous_cross_site is {}, so others come first", mode.name()),
+        Choice::WrongSite(mode) => format!("synchronous_cross_site is {}, which excludes its site", mode.name()),
+        Choice::NoSite(mode) => format!("it has no site, and synchronous_cross_site is {}", mode.name()),
         Choice::Lagging { lag_bytes, allowed_bytes } => {
             format!(
                 "its lag of {} exceeds maximum_lag_on_syncnode ({})",
@@ -373,6 +376,7 @@ pub fn standby_names(commits: &CommitQuorum, mode: Mode) -> String {
     let names = commits.names.join(",");
     match (mode, commits.names.len()) {
         _ if commits.any_standby => "*".to_owned(),
+        _ if commits.has_placeholder => "a placeholder that matches no standby".to_owned(),
         (_, 0) => "empty".to_owned(),
         (Mode::Quorum, _) => format!("ANY {} ({names})", commits.needed),
         (_, 1) => names,

@@ -7,7 +7,7 @@ use crate::model::command::CommandTarget;
 use crate::model::config::global::SupposedSetting;
 use crate::words::phrase::{counted, listed, sentence};
 use crate::words::prediction::outcome;
-use crate::words::ways;
+use crate::words::{sites, ways};
 
 const RESUME_RISK: &str =
     "Risk: Patroni then starts any stopped PostgreSQL, and demotes a primary that is not the leader.";
@@ -101,6 +101,7 @@ fn action(measure: &Measure) -> String {
         Measure::Set(SupposedSetting::Pause(false)) => "When maintenance is over, resume the cluster".to_owned(),
         Measure::Set(SupposedSetting::NotStrict) => "Turn off synchronous_mode_strict".to_owned(),
         Measure::Set(SupposedSetting::SynchronousNodeCount(count)) => format!("Set synchronous_node_count={count}"),
+        Measure::Set(SupposedSetting::CrossSite(mode)) => format!("Set synchronous_cross_site={}", mode.name()),
         Measure::Set(SupposedSetting::QuorumMode | SupposedSetting::SynchronousMode) => {
             "Turn on synchronous mode".to_owned()
         }
@@ -118,6 +119,7 @@ fn cost(measure: &Measure) -> Option<String> {
         SupposedSetting::NotStrict => {
             "until a standby is back, new commits exist only on the leader, so data loss is possible".to_owned()
         }
+        SupposedSetting::CrossSite(mode) => sites::cost_of(*mode)?.to_owned(),
         _ => return None,
     })
 }

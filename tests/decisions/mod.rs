@@ -11,5 +11,6 @@ pub mod prediction_text;
 pub mod quorum;
 pub mod resolver;
 pub mod simulation;
+pub mod sites;
 pub mod verdicts;
 pub mod ways;

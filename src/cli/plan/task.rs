@@ -9,9 +9,10 @@ use crate::cli::operands::{MemberNames, Operands};
 use crate::cli::plan::targets::{restore, upgrade};
 use crate::cli::plan::task_options::{TaskOptions, values};
 use crate::cli::plan::{DcsKeys, PlanOptions};
-use crate::cli::quorum::site;
+use crate::cli::quorum::{site, site_with_members};
 use crate::cli::{Failure, in_any_case};
 use crate::decision::plan::goal::{DcsSection, Goal};
+use crate::decision::quorum::Site;
 use crate::decision::quorum::situation::Mode;
 use crate::evidence::Snapshot;
 use crate::model::cluster::slot_name_from_member_name;
@@ -41,11 +42,12 @@ enum TaskOperands {
 }
 
 const TARGET_HELP: &str = "A time with its zone, an LSN, name:POINT, or latest";
+const SITE_HELP: &str = "The site to switch over to, as NAME or NAME=NODE,NODE";
 
 static TASKS: [Task; 22] = [
     Task::new("switchover", "Plan a switchover to a given or the best member", switchover)
         .members("[NODE]")
-        .options(&["candidate"]),
+        .options(&["candidate", "site"]),
     Task::new("reinit", "Plan rebuilding a replica from a base backup", |words, _| Ok(Goal::Reinit(words[0].clone())))
         .requires(&[("NODE", "The replica to rebuild")]),
     Task::new("reboot", "Plan rebooting hosts (default: all)", |nodes, _| Ok(Goal::Reboot(nodes.to_vec())))
@@ -75,7 +77,7 @@ static TASKS: [Task; 22] = [
         .requires(&[("NODE", "The name of the new member")]),
     Task::new("dcs", "Plan restarting every DCS server", |_, _| Ok(Goal::Dcs)),
     Task::new("switch-site", "Plan moving the leader to another site", switch_site)
-        .requires(&[("SITE", "The target: NAME=NODE,NODE, or a name from --site")])
+        .requires(&[("SITE", "The target: the name of a site, or NAME=NODE,NODE")])
         .options(&["site"]),
     Task::new("promote-standby-cluster", "Plan promoting a standby cluster", |_, _| Ok(Goal::PromoteStandbyCluster)),
     Task::new("demote-to-standby-cluster", "Plan turning the cluster into a standby cluster", demote)
@@ -139,9 +141,11 @@ impl Task {
                     Some(option.required(true).value_name("TARGET").help(TARGET_HELP))
                 }
                 ("to", true) => Some(option.required(true)),
+                ("site", true) if self.name == "switchover" => Some(option.help(SITE_HELP)),
+                ("site", true) => Some(option.value_parser(site_with_members)),
                 (_, true) => Some(option),
                 // Scripts can pass the same sites to every task.
-                ("site", false) => Some(option.hide(true)),
+                ("site", false) => Some(option.value_parser(site_with_members).hide(true)),
                 (_, false) => None,
             }
         });
@@ -289,21 +293,33 @@ fn operand(text: &str) -> Result<String, &'static str> {
     if text.contains('/') { Err("this is a path, and paths come last") } else { Ok(text.to_owned()) }
 }
 
-fn switchover(members: &[String], _: &TaskOptions) -> Result<Goal, Failure> {
+fn switchover(members: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
     if 1 < members.len() {
         return Err(Failure::new(format!("a switchover has one candidate, but you named {}", members.join(" and ")))
             .with_help("name only the member to promote"));
     }
-    Ok(Goal::Switchover(members.first().cloned()))
+    // A site with its members may be only a definition, because scripts can pass the same ones to every task.
+    let named = Vec::from_iter(options.sites.iter().filter(|site| site.members.is_empty()));
+    match (members.first(), named.as_slice(), options.sites.as_slice()) {
+        (None, [], [only]) => Ok(Goal::SwitchoverToSite(only.clone())),
+        (candidate, [], _) => Ok(Goal::Switchover(candidate.cloned())),
+        (None, [target], _) => Ok(Goal::SwitchoverToSite(defined(target, options))),
+        (None, ..) => Err(Failure::new("a switchover has one target, but you named several sites")
+            .with_help("name only the site to switch over to")),
+        (Some(_), ..) => Err(Failure::new("a switchover goes to a candidate or to a site, not to both")
+            .with_help("leave out the candidate or --site")),
+    }
 }
 
 fn switch_site(operands: &[String], options: &TaskOptions) -> Result<Goal, Failure> {
-    let name = &operands[0];
-    let found = options.sites.iter().find(|site| site.name == *name).cloned().or_else(|| site(name).ok());
-    found.map(Goal::SwitchSite).ok_or_else(|| {
-        Failure::new(format!("the members of site {name} are not known"))
-            .with_help(format!("name its members: {name}=pg3,pg4"))
-    })
+    let target = site(&operands[0]).map_err(|help| Failure::new("the site is not valid").with_help(help))?;
+    Ok(Goal::SwitchSite(defined(&target, options)))
+}
+
+/// The site with the members that `--site` gives it, if it has none itself.
+fn defined(target: &Site, options: &TaskOptions) -> Site {
+    let mut alike = std::iter::once(target).chain(options.sites.iter().filter(|site| site.name == target.name));
+    alike.find(|site| !site.members.is_empty()).unwrap_or(target).clone()
 }
 
 fn demote(operands: &[String], _: &TaskOptions) -> Result<Goal, Failure> {

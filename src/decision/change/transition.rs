@@ -220,7 +220,8 @@ impl Walk {
 fn waiting_for(pair: &SyncPair) -> CommitQuorum {
     let any_standby = pair.names.contains("*");
     let names = if any_standby { Vec::new() } else { pair.names.sorted().into_iter().map(str::to_owned).collect() };
-    CommitQuorum { needed: pair.needed, least: pair.needed, names, any_standby, contradictions: Vec::new() }
+    let needed = pair.needed;
+    CommitQuorum { needed, least: needed, names, any_standby, has_placeholder: false, contradictions: Vec::new() }
 }
 
 fn tolerance(situation: &Situation<'_>, commits: &CommitQuorum) -> Option<Tolerance> {

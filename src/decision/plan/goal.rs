@@ -39,6 +39,8 @@ pub enum Goal {
     Dcs,
     /// Let a member of this site lead.
     SwitchSite(Site),
+    /// Switch over to a member of this site, even if the leader is in it, as `patronictl switchover --site` does.
+    SwitchoverToSite(Site),
     /// Make a primary cluster of this standby cluster.
     PromoteStandbyCluster,
     /// Make it a standby cluster of this host and port.
@@ -115,7 +117,8 @@ impl Goal {
     pub fn members(&self) -> &[String] {
         match self {
             Self::Switchover(candidate) => candidate.as_slice(),
-            Self::Reboot(names) | Self::Restart(names) | Self::SwitchSite(Site { members: names, .. }) => names,
+            Self::Reboot(names) | Self::Restart(names) => names,
+            Self::SwitchSite(site) | Self::SwitchoverToSite(site) => &site.members,
             Self::Reinit(name) | Self::Rename(name, _) | Self::Remove(name) => std::slice::from_ref(name),
             _ => &[],
         }
@@ -154,7 +157,7 @@ impl Goal {
 
     /// Whether it only moves the leader.
     pub(crate) fn is_switchover(&self) -> bool {
-        matches!(self, Self::Switchover(_) | Self::SwitchSite(_))
+        matches!(self, Self::Switchover(_) | Self::SwitchSite(_) | Self::SwitchoverToSite(_))
     }
 
     /// Whether it is work on the services or the files of every member.

@@ -7,7 +7,7 @@ use crate::decision::plan::action::{Action, Verb};
 use crate::decision::plan::condition::{Aspect, Condition};
 use crate::decision::plan::goal::Goal;
 use crate::decision::plan::rehearsal::Rehearsal;
-use crate::decision::plan::step::Obstacle;
+use crate::decision::plan::step::{Mishap, Obstacle};
 use crate::decision::quorum::situation::Mode;
 use crate::decision::simulation::Simulation;
 use crate::decision::simulation::journal::Postgres;
@@ -33,7 +33,12 @@ impl Rehearsal {
         match goal {
             Goal::Switchover(None) => self.step_down(),
             Goal::Switchover(Some(_)) | Goal::SwitchSite(_) => self.switch_site(goal.members()),
-            Goal::Reinit(name) => self.take(Verb::Reinit.on(name)),
+            Goal::SwitchoverToSite(site) => {
+                let leader = self.leader();
+                let others = Vec::from_iter(site.members.iter().filter(|name| **name != leader).cloned());
+                self.switch_site(&others)
+            }
+            Goal::Reinit(name) => self.need_other_standby(name).and_then(|()| self.take(Verb::Reinit.on(name))),
             Goal::Reboot(names) => self.reboot(|node| names.contains(&node.name) || names.is_empty() && node.runs()),
             Goal::Restart(names) => self.restart(names),
             Goal::UpgradePatroni(release) => self.install_patroni(*release),
@@ -91,6 +96,18 @@ impl Rehearsal {
     pub(super) fn need_working_leader(&self) -> Planned {
         let works = self.always(|course| course.serves() && course.leader().is_some_and(|leader| course.is_up(leader)));
         if works { Ok(()) } else { Err(Obstacle::Trouble) }
+    }
+
+    /// A copy takes seconds in the simulation and can take hours on real servers, so commits must not wait for it.
+    fn need_other_standby(&self, name: &str) -> Planned {
+        let is_strict_standby = self.usual().config().synchronous_mode_strict && self.leader() != name;
+        if !is_strict_standby || !self.always(Simulation::serves) {
+            return Ok(());
+        }
+        match self.clone().take(Verb::Stop.on(name)) {
+            Err(Obstacle::Fails { mishap: Mishap::StopsWrites, .. }) => Err(Obstacle::OnlyStandby(name.to_owned())),
+            _ => Ok(()),
+        }
     }
 
     pub(super) fn take_all(&mut self, actions: impl IntoIterator<Item = Action>) -> Planned {
@@ -190,6 +207,7 @@ impl Rehearsal {
         // Which of several replicas has become the synchronous one in the steps before is up to chance.
         let is_open = Mode::of(usual.config()) == Mode::Synchronous && 2 < able.len() && !self.steps.is_empty();
         able.retain(|node| among.is_none_or(|among| among.contains(&node.name)));
+        let leader_site = usual.index(&leader).and_then(|index| usual.nodes()[index].site.as_ref());
         able.sort_by_key(|node| {
             let is_standby = usual.cluster().sync.is_standby(&node.name);
             let has_replayed = node.upkeep.replay_backlog_bytes <= SMALL_BACKLOG_BYTES;
@@ -198,6 +216,8 @@ impl Rehearsal {
                 is_standby,
                 has_replayed,
                 Reverse(problems),
+                // Patroni's leader race, too, prefers the leader's site to a higher priority.
+                leader_site.is_some() && node.site.as_ref() == leader_site,
                 node.tags.failover_priority(),
                 node.release,
                 Reverse(notes),
@@ -396,7 +416,10 @@ impl Rehearsal {
             .filter(|count| 0 < *count && *count != config.synchronous_node_count);
         let counts = counts.map(|count| Verb::Set.with("synchronous_node_count", count));
         let lenient = config.synchronous_mode_strict.then(|| Verb::Set.with("synchronous_mode_strict", false));
-        counts
+        let fallback = config.synchronous_cross_site.with_fallback();
+        let fallback = fallback.map(|mode| Verb::Set.with("synchronous_cross_site", mode.name()));
+        (fallback.into_iter())
+            .chain(counts)
             .chain(lenient)
             .chain([Verb::Set.with("synchronous_mode", "off")])
             .filter(|_| config.synchronous_mode)

@@ -10,6 +10,7 @@ use crate::decision::simulation::Simulation;
 use crate::decision::simulation::chance::Millis;
 use crate::decision::simulation::journal::{Exposure, Happening};
 use crate::evidence::procedure_facts::ProcedureFacts;
+use crate::model::config::global::SupposedSetting;
 use crate::model::problem::VoidedGuarantee;
 use crate::parse::python;
 
@@ -145,8 +146,9 @@ impl Rehearsal {
                 (true, Some(gap)) => Writes::Pause(gap),
                 (false, Some(gap)) => Writes::Return(gap),
             };
-        let former =
-            usual.config().settings().into_iter().find(|(name, ..)| action.verb == Verb::Set && *name == subject);
+        let settings = usual.config().settings().into_iter().map(|(name, value, _)| (name, value));
+        let cross_site = SupposedSetting::CrossSite(usual.config().synchronous_cross_site).entry();
+        let former = settings.chain([cross_site]).find(|(name, _)| action.verb == Verb::Set && *name == subject);
         next.steps.push(Step {
             action: action.clone(),
             host: upkeep.and_then(|upkeep| upkeep.host.clone()),
@@ -154,7 +156,7 @@ impl Rehearsal {
             server_version: upkeep.and_then(|upkeep| upkeep.server_version),
             oldest_release: usual.nodes().iter().map(|node| node.release).min(),
             former: former
-                .map(|(_, value, _)| python::str(&value).to_lowercase())
+                .map(|(_, value)| python::str(&value).to_lowercase())
                 .or_else(|| self.replaced_version(action)),
             awaited: after.iter().filter(is_awaited).cloned().collect(),
             after: after.clone(),

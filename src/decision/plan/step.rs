@@ -117,6 +117,8 @@ pub enum Obstacle {
     },
     /// There is no leader, clients cannot write, or another member is about to take over.
     Trouble,
+    /// In strict mode, no other member can confirm commits while this one gets a new copy.
+    OnlyStandby(String),
     /// This member's replay is paused.
     ReplayPaused(String),
     /// A member lags, and a shutdown of the leader waits for it.
@@ -174,6 +176,13 @@ pub enum Obstacle {
     UnknownRelease(Vec<String>),
     /// No input shows the version of PostgreSQL.
     UnknownPostgres,
+    /// A breaking change of the new Patroni would keep the cluster from working.
+    BreakingChange {
+        /// Why, as a clause.
+        cause: &'static str,
+        /// What to do first.
+        remedy: &'static str,
+    },
     /// The new Patroni does not support this PostgreSQL, which is running.
     UnsupportedPostgres(PostgresVersion),
     /// This PostgreSQL, which is running, has a newer major than the one to install.

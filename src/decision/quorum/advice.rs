@@ -5,6 +5,7 @@ use crate::decision::prediction::ways::Way;
 use crate::decision::quorum::commits::commit_quorum;
 use crate::decision::quorum::margins::{Property, Writes, margins_of};
 use crate::decision::quorum::overlap::Overlap;
+use crate::decision::quorum::sites::SiteRestriction;
 use crate::decision::quorum::situation::{Mode, Situation};
 use crate::decision::quorum::{QuorumReport, Tolerance};
 use crate::model::behaviour::{Behaviour, Behaviours};
@@ -100,9 +101,11 @@ impl QuorumReport<'_> {
             true => SupposedSetting::QuorumMode,
             false => SupposedSetting::SynchronousMode,
         };
+        let fallback = SiteRestriction::of(situation).and_then(|restriction| restriction.mode.with_fallback());
         set(situation.config.paused, SupposedSetting::Pause(false))
             .into_iter()
             .chain(stopped.map(|(name, _)| Measure::BringBack(name.clone())))
+            .chain(fallback.map(|mode| Measure::Set(SupposedSetting::CrossSite(mode))))
             .chain(set(writes_stop && situation.config.synchronous_mode_strict, SupposedSetting::NotStrict))
             .chain(tagged.map(|(name, _)| free(name)))
             .chain(count)

@@ -17,6 +17,8 @@ pub struct CommitQuorum {
     pub names: Vec<String>,
     /// `*`: any standby that replicates from the leader is accepted.
     pub any_standby: bool,
+    /// Strict mode has no standby to name, and waits for one that does not exist.
+    pub has_placeholder: bool,
     /// Differences between `/sync` and the leader's list of standbys.
     pub contradictions: Vec<Contradiction>,
 }
@@ -54,9 +56,16 @@ pub fn commit_quorum(situation: &Situation<'_>) -> CommitQuorum {
     let sync = &situation.cluster.sync;
     let mut names: Vec<String> = sync.voters().map(str::to_owned).collect();
     let minimum = i128::from(situation.config.synchronous_mode_strict && situation.mode != Mode::Asynchronous);
+    let uses_placeholder = situation.needs_eligible_standby(situation.behaviours);
     if !situation.is_active {
-        let contradictions = Vec::new();
-        return CommitQuorum { needed: minimum, least: minimum, names, any_standby: 0 < minimum, contradictions };
+        return CommitQuorum {
+            needed: minimum,
+            least: minimum,
+            names,
+            any_standby: 0 < minimum && !uses_placeholder,
+            has_placeholder: uses_placeholder,
+            contradictions: Vec::new(),
+        };
     }
     let mut contradictions = Vec::new();
     let mut needed = match situation.mode {
@@ -82,7 +91,8 @@ pub fn commit_quorum(situation: &Situation<'_>) -> CommitQuorum {
             needed = names.len() as i128;
         }
     }
-    let any_standby = names.is_empty() && 0 < minimum;
+    let has_placeholder = names.is_empty() && uses_placeholder;
+    let any_standby = names.is_empty() && 0 < minimum && !uses_placeholder;
     let needed = needed.max(minimum);
     let wanted = situation.config.synchronous_node_count.max(minimum);
     if situation.mode == Mode::Quorum && wanted < needed {
@@ -92,7 +102,7 @@ pub fn commit_quorum(situation: &Situation<'_>) -> CommitQuorum {
     // For example with synchronous_commit off, a commit is acknowledged before any standby has it.
     let least = if situation.world.can_lose_commits() { 0 } else { least };
     contradictions.extend(behind(situation, least).map(Contradiction::Behind));
-    CommitQuorum { needed, least, names, any_standby, contradictions }
+    CommitQuorum { needed, least, names, any_standby, has_placeholder, contradictions }
 }
 
 impl CommitQuorum {

@@ -9,6 +9,7 @@ use crate::decision::quorum::commits::CommitQuorum;
 use crate::decision::quorum::contest::{Contest, Nodes};
 use crate::decision::quorum::situation::{Mode, Situation};
 use crate::decision::quorum_state::QuorumState;
+use crate::model::config::global::GlobalConfig;
 use crate::model::guarantee::Guarantee;
 use crate::model::problem::VoidedGuarantee;
 
@@ -68,14 +69,16 @@ pub enum Writes {
 impl Writes {
     /// For how long clients may have to wait, in seconds, at most and without the time that PostgreSQL takes to promote;
     /// `None`: not at all, or for ever.
-    pub fn seconds(self, ttl_seconds: i128, loop_wait_seconds: i128) -> Option<i128> {
+    pub fn seconds(self, config: &GlobalConfig) -> Option<i128> {
+        let (ttl_seconds, loop_wait_seconds) = (config.ttl_seconds, config.loop_wait_seconds);
+        let until_race_seconds = ttl_seconds + config.race_delay_seconds().1;
         match self {
             Self::GoOn | Self::Elsewhere | Self::Stop => None,
             // A host that vanishes leaves its connection and its key behind; the key is gone after ttl.
             Self::AfterLoops(loops) => Some(ttl_seconds + i128::from(loops) * loop_wait_seconds),
-            Self::AfterFailover(0) => Some(ttl_seconds + loop_wait_seconds),
+            Self::AfterFailover(0) => Some(until_race_seconds + loop_wait_seconds),
             // A new leader leaves /sync alone for one loop_wait.
-            Self::AfterFailover(loops) => Some(ttl_seconds + (2 + i128::from(loops)) * loop_wait_seconds),
+            Self::AfterFailover(loops) => Some(until_race_seconds + (2 + i128::from(loops)) * loop_wait_seconds),
         }
     }
 }
@@ -106,6 +109,15 @@ impl Outcome {
             Property::Commits => self.may_lack_commit == 0,
             Property::Writes => self.writes != Writes::Stop,
         }
+    }
+
+    /// What comes of the same loss if the DCS loses its majority with the hosts of the members in `is_lost`.
+    pub(super) fn without_dcs(self, situation: &Situation<'_>, is_lost: impl Fn(&str) -> bool) -> Self {
+        let runs_on = |leader| dcs_loss::leader_runs_on(leader, situation.cluster, situation.config, &is_lost);
+        if !self.is_race && situation.leader.is_some_and(runs_on) {
+            return Self { has_dcs: false, ..self };
+        }
+        Self { is_race: true, has_dcs: false, winners: 0, may_lack_commit: 0, writes: Writes::Stop }
     }
 }
 
@@ -180,14 +192,8 @@ impl<'a> Margins<'a> {
             if *known.entry(hosts).or_insert_with(|| dcs_loss::has_majority(servers, |name| is_in(hosts, name))) {
                 continue;
             }
-            (is_any, outcome.has_dcs) = (true, false);
-            let runs_on = |leader| {
-                dcs_loss::leader_runs_on(leader, situation.cluster, situation.config, |name| is_in(lost, name))
-            };
-            if outcome.is_race || !situation.leader.is_some_and(runs_on) {
-                *outcome =
-                    Outcome { is_race: true, has_dcs: false, winners: 0, may_lack_commit: 0, writes: Writes::Stop };
-            }
+            is_any = true;
+            *outcome = outcome.without_dcs(situation, |name| is_in(lost, name));
         }
         is_any
     }
@@ -376,7 +382,20 @@ struct Writing<'a, 'b> {
     active: Nodes,
     /// Who receives WAL, and so acknowledges when any standby may.
     streaming: Nodes,
+    /// Whom the leader may keep in `synchronous_standby_names`, by their sites.
+    admitted: Nodes,
+    /// What each node would have as the leader.
+    successors: Vec<Successor>,
     known: HashMap<Shape, Option<u8>>,
+}
+
+/// What decides whether commits go on once a node has taken over.
+#[derive(Clone, Copy)]
+struct Successor {
+    /// Who may become its synchronous standby.
+    standbys: Nodes,
+    /// See [`Situation::needs_eligible_standby`].
+    needs_eligible_standby: bool,
 }
 
 /// A state of quorum commit but for the names, of which the resolver uses only their order.
@@ -389,7 +408,7 @@ struct Shape {
     numsync: i128,
     confirmed: i128,
     takeover: Takeover,
-    /// Whether there is any standby at all, for `*`.
+    /// Whether the leader uses `*`, and there is any standby at all.
     any_streams: bool,
 }
 
@@ -413,6 +432,14 @@ impl<'a, 'b> Writing<'a, 'b> {
         let sync = &situation.cluster.sync;
         let voters = contest.nodes(sync.voters());
         let streaming = contest.nodes(situation.streaming());
+        let admitted_by = |leader: &str| {
+            contest.nodes_exactly(contest.names.iter().copied().filter(|it| situation.admits(leader, it)))
+        };
+        let standbys = contest.nodes(situation.standbys_in_any_site().into_iter());
+        let successor = |(name, node): (&String, _)| Successor {
+            standbys: standbys & admitted_by(name),
+            needs_eligible_standby: situation.needs_eligible_standby(situation.world.read_by(node).behaviours()),
+        };
         Self {
             situation,
             commits,
@@ -424,6 +451,8 @@ impl<'a, 'b> Writing<'a, 'b> {
             former_leader: situation.bit(sync.leader().unwrap_or_default()),
             active: contest.nodes(situation.eligible().into_iter()),
             streaming,
+            admitted: situation.leader.map_or(contest.all(), admitted_by),
+            successors: situation.world.nodes.iter().map(successor).collect(),
             known: HashMap::new(),
         }
     }
@@ -434,12 +463,19 @@ impl<'a, 'b> Writing<'a, 'b> {
         if situation.config.standby_cluster {
             return Writes::Elsewhere;
         }
-        let acknowledging = self.names & self.streaming & !lost;
+        let active = self.active & !lost;
+        let needs_eligible_standby = situation.needs_eligible_standby(situation.behaviours);
+        let is_blocked = needs_eligible_standby && active == 0;
+        // Without an eligible standby, strict mode keeps the last ones, except those in the wrong site.
+        let kept = if is_blocked { self.names & self.admitted } else { self.names };
+        let acknowledging = kept & self.streaming & !lost;
         if self.commits.needed <= i128::from(acknowledging.count_ones()) {
             return Writes::GoOn;
         }
-        let active = self.active & !lost;
-        let any_streams = self.streaming & !lost != 0;
+        if is_blocked {
+            return Writes::Stop;
+        }
+        let any_streams = !needs_eligible_standby && self.streaming & !lost != 0;
         let loops = match situation.mode {
             Mode::Quorum => self.loops_until_commits(Shape {
                 counts: self.counts(self.voters, self.listed, active),
@@ -450,7 +486,7 @@ impl<'a, 'b> Writing<'a, 'b> {
                 any_streams,
             }),
             // The leader uses the standbys that exist, even if there are none; strict mode then requires one.
-            _ if !situation.config.synchronous_mode_strict || any_streams => Some(1),
+            _ if !situation.config.synchronous_mode_strict || needs_eligible_standby || any_streams => Some(1),
             _ => None,
         };
         loops.map_or(Writes::Stop, Writes::AfterLoops)
@@ -458,15 +494,19 @@ impl<'a, 'b> Writing<'a, 'b> {
 
     /// After `winner` has taken over.
     ///
-    /// Source: patroni/ha.py, `Ha.process_sync_replication_prepromote`, 4.1.5.
+    /// Source: patroni/ha.py, `Ha.process_sync_replication_prepromote`, 4.1.5 and 5.0.0.
     fn after_failover(&mut self, lost: Nodes, winner: usize) -> Writes {
         let situation = self.situation;
         if situation.config.standby_cluster {
             return Writes::Elsewhere;
         }
+        let Successor { standbys, needs_eligible_standby } = self.successors[winner];
         let winner: Nodes = 1 << winner;
         let left = !lost & !winner;
-        let any_streams = self.streaming & left != 0;
+        if needs_eligible_standby && standbys & left == 0 {
+            return Writes::Stop;
+        }
+        let any_streams = !needs_eligible_standby && self.streaming & left != 0;
         let loops = match (situation.mode, situation.is_active) {
             (Mode::Quorum, true) => {
                 let others = !(winner | self.former_leader);
@@ -481,7 +521,7 @@ impl<'a, 'b> Writing<'a, 'b> {
                 let members = 1 + i128::from((self.voters & !self.former_leader).count_ones()) + self.unknown_voters;
                 let voters = self.voters & others;
                 self.loops_until_commits(Shape {
-                    counts: self.counts(voters, voters, self.active & left & others),
+                    counts: self.counts(voters, voters, standbys & left & others),
                     quorum: situation.cluster.sync.quorum,
                     numsync: members - situation.cluster.sync.quorum - i128::from(is_member),
                     confirmed: 0,
@@ -490,6 +530,8 @@ impl<'a, 'b> Writing<'a, 'b> {
                 })
             }
             (Mode::Asynchronous, _) => Some(0),
+            // The new leader waits for the former one, too, until it chooses its own standbys.
+            _ if needs_eligible_standby => Some(1),
             _ if !situation.config.synchronous_mode_strict || any_streams => Some(0),
             _ => None,
         };
@@ -530,6 +572,7 @@ impl Shape {
             active: self.names(4),
             sync_wanted: situation.config.synchronous_node_count,
             leader_wanted: FORMER.to_owned(),
+            is_catching_up: false,
         };
         if let Takeover::By { voter, former_leader_is_active } = self.takeover {
             state.leader_wanted = NEW.to_owned();

@@ -8,6 +8,7 @@ pub mod margins;
 pub mod outlook;
 pub mod overlap;
 pub mod seats;
+pub mod sites;
 pub mod situation;
 
 use crate::decision::quorum::commits::commit_quorum;
@@ -36,6 +37,8 @@ use crate::decision::simulation::margin::Succession;
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::world::World;
 use crate::model::cluster::Raised;
+
+pub use crate::decision::quorum::sites::Site;
 
 /// Everything that `patrolint quorum` reports.
 #[derive(Debug)]
@@ -75,7 +78,7 @@ pub struct QuorumReport<'a> {
     pub ways: Vec<Way>,
     /// How many losses of members, whichever they are, have to leave automatic failover and writes; `None`: nothing is required.
     pub required: Option<usize>,
-    /// Members that are lost together, whose loss has to leave both, too, if something is required.
+    /// The sites whose loss is tried. It has to leave both, too, if something is required.
     pub sites: Vec<Site>,
     /// What was taken for granted about replication.
     pub supposed: Vec<Supposition>,
@@ -151,7 +154,7 @@ pub fn report<'a>(snapshot: &'a ClusterSnapshot, world: &'a World) -> Result<Quo
         },
         succession: None,
         required: None,
-        sites: Vec::new(),
+        sites: Site::failure_domains(world),
         supposed: supposed(&situation, &commits),
         seen: Seen::of(snapshot),
         commits,
@@ -253,22 +256,6 @@ impl QuorumReport<'_> {
     /// What is survived now; `None` when the sets of losses were not tried.
     pub fn tolerance(&self) -> Option<Tolerance> {
         self.margins.as_ref().map(Tolerance::of)
-    }
-}
-
-/// Members that are lost together.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Site {
-    /// What it is called.
-    pub name: String,
-    /// The members.
-    pub members: Vec<String>,
-}
-
-impl Site {
-    /// Its members as a set.
-    pub(crate) fn lost(&self, margins: &Margins<'_>) -> Nodes {
-        margins.contest.nodes_exactly(self.members.iter().map(String::as_str))
     }
 }
 

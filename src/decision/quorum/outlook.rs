@@ -117,7 +117,7 @@ impl Outlook {
             voters: sync.voters().collect(),
             quorum: sync.quorum,
             names: commits.names.iter().map(String::as_str).collect(),
-            needed: if commits.any_standby { 0 } else { commits.needed },
+            needed: if commits.any_standby || commits.has_placeholder { 0 } else { commits.needed },
         };
         let active: CaseInsensitiveSet = match situation.current_state() {
             Some(Ok(state)) => state.active.iter().map(String::as_str).collect(),
@@ -127,9 +127,13 @@ impl Outlook {
             }
             None => return Self::default(),
         };
+        // Strict mode then keeps the last standbys, and the leader does not resolve the quorum.
+        let is_blocked = active.is_empty()
+            && situation.needs_eligible_standby(situation.behaviours)
+            && sync.leader_matches(view.name);
         let mut outlook = match situation.mode {
-            Mode::Quorum => by_quorum(situation, &view, now, &active),
-            Mode::Synchronous | Mode::Asynchronous => by_priority(situation, &view, now),
+            Mode::Quorum if !is_blocked => by_quorum(situation, &view, now, &active),
+            _ => by_priority(situation, &view, now),
         };
         let present: CaseInsensitiveSet = situation.streaming().collect();
         outlook.mark_weaker(&present);
@@ -199,6 +203,7 @@ fn by_quorum(situation: &Situation<'_>, view: &View<'_>, now: SyncPair, active: 
         active: active.clone(),
         sync_wanted: situation.config.synchronous_node_count,
         leader_wanted: view.name.to_owned(),
+        is_catching_up: false,
     };
     let settlement = state.settle(Behaviours::of(situation.version));
     let mut writes = Vec::new();

@@ -366,6 +366,7 @@ fn commit<'a>(
         Some(choice) => {
             let from = match choice {
                 Choice::EnoughOthers { .. } | Choice::NoFailover => config,
+                Choice::OtherSitePreferred(_) | Choice::WrongSite(_) | Choice::NoSite(_) => config,
                 Choice::NoSync | Choice::NotRunning(_) | Choice::Cascades(_) => Source::Member(name),
                 _ => rows_from,
             };

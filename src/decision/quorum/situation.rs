@@ -3,12 +3,15 @@
 use std::collections::HashMap;
 
 use crate::decision::quorum::contest::{MAXIMUM_NODES, Nodes};
-use crate::decision::sync_standbys::{CurrentState, ReplicaRow, Replication, current_state};
+use crate::decision::standby_names::value_of;
+use crate::decision::sync_sites::{SiteFit, SitePolicy};
+use crate::decision::sync_standbys::{Choice, CurrentState, ReplicaRow, Replication, current_state};
 use crate::decision::view::View;
 use crate::evidence::world::{ReplicationRow, World};
-use crate::model::behaviour::Behaviours;
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::cluster::Answers;
 use crate::model::cluster::{Cluster, Raised};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::model::config::global::GlobalConfig;
 use crate::model::version::PatroniVersion;
 use crate::parse::python::lower;
@@ -115,18 +118,65 @@ impl<'a> Situation<'a> {
 
     /// Who can be a synchronous standby, and is wanted or could step in. Without a leader: who may be one by its tags.
     pub fn eligible(&self) -> Vec<&str> {
-        let state = match self.current_state() {
-            Some(Ok(state)) => state,
-            Some(Err(_)) => return Vec::new(),
-            None => {
-                let tags = |name: &&str| self.world.nodes.get(*name).map(|node| &node.local.tags);
-                let is_barred =
-                    |name: &&str| tags(name).is_none_or(|tags| tags.nosync(self.behaviours) || tags.nofailover());
-                return self.streaming().filter(|name| !is_barred(name)).collect();
+        let mut standbys = self.standbys_in_any_site();
+        match self.leader {
+            Some(leader) => standbys.retain(|name| self.admits(leader, name)),
+            None => standbys.retain(|name| !self.world.nodes[*name].local.tags.nofailover()),
+        }
+        standbys
+    }
+
+    /// Who could be a synchronous standby if `synchronous_cross_site` did not rule out its site.
+    pub(crate) fn excluded_by_site(&self) -> Vec<&str> {
+        let mut standbys = self.standbys_in_any_site();
+        standbys.retain(|name| self.leader.is_some_and(|leader| !self.admits(leader, name)));
+        standbys
+    }
+
+    /// Who can be a synchronous standby by all but its site.
+    pub(crate) fn standbys_in_any_site(&self) -> Vec<&str> {
+        if self.leader.is_none() {
+            let is_allowed =
+                |name: &&str| self.world.nodes.get(*name).is_some_and(|node| !node.local.tags.nosync(self.behaviours));
+            return self.streaming().filter(is_allowed).collect();
+        }
+        let Some(Ok(state)) = self.current_state() else { return Vec::new() };
+        let is_fit =
+            |choice: &Choice<'_>| choice.is_eligible() || matches!(choice, Choice::WrongSite(_) | Choice::NoSite(_));
+        let fit = state.replicas.iter().filter(|replica| is_fit(&replica.choice));
+        fit.map(|replica| replica.row.application_name.as_str()).collect()
+    }
+
+    /// How a member chooses its standbys by site when it leads. That depends on its own release and site.
+    pub(crate) fn site_policy(&self, leader: &str) -> SitePolicy<'a> {
+        match self.world.nodes.get(leader) {
+            Some(node) => {
+                SitePolicy::new(self.world.read_by(node).config().synchronous_cross_site, node.local.site.as_deref())
             }
-        };
-        let eligible = state.replicas.iter().filter(|replica| replica.choice.is_eligible());
-        eligible.map(|replica| replica.row.application_name.as_str()).collect()
+            None => SitePolicy::new(CrossSiteMode::Any, None),
+        }
+    }
+
+    /// Whether the site of `standby` allows it to be synchronous while `leader` leads.
+    pub(crate) fn admits(&self, leader: &str, standby: &str) -> bool {
+        self.site_policy(leader).fit(self.site_of(standby)) != SiteFit::Excluded
+    }
+
+    /// The site of a member, whose name may be in another case of letters.
+    pub(crate) fn site_of(&self, name: &str) -> Option<&'a str> {
+        let nodes = &self.world.nodes;
+        let in_other_case = || nodes.iter().find(|(known, _)| lower(known) == lower(name)).map(|(_, node)| node);
+        nodes.get(name).or_else(in_other_case)?.local.site.as_deref()
+    }
+
+    /// Whether strict mode is in force.
+    pub(crate) fn is_strict(&self) -> bool {
+        self.mode != Mode::Asynchronous && self.config.synchronous_mode_strict
+    }
+
+    /// Whether a leader with these behaviours blocks commits until an eligible standby is back. Older ones accept any standby.
+    pub(crate) fn needs_eligible_standby(&self, behaviours: Behaviours) -> bool {
+        self.is_strict() && behaviours.has(Behaviour::StrictModeKeepsStandbys)
     }
 
     /// The leader's view; `None` without a leader.
@@ -185,6 +235,9 @@ impl<'a> Situation<'a> {
         let any = if self.mode == Mode::Quorum { "ANY " } else { "" };
         let setting = match (self.is_active, names.is_empty()) {
             (true, false) => format!("{any}{} ({})", number.max(0), names.join(",")),
+            (true, true) if self.needs_eligible_standby(self.behaviours) => {
+                value_of(self.behaviours, version, self.config.quorum_commit_mode, &[], Some(1)).unwrap_or_default()
+            }
             _ => String::new(),
         };
         self.replication = Replication {

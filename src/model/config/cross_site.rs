@@ -33,6 +33,15 @@ impl CrossSiteMode {
         <Self as strum::VariantArray>::VARIANTS.iter().copied().find(|mode| mode.name() == name)
     }
 
+    /// The mode with the same preference that falls back to the other sites; `None` if this one excludes no site.
+    pub fn with_fallback(self) -> Option<Self> {
+        match self {
+            Self::LocalOnly => Some(Self::PreferLocal),
+            Self::RemoteOnly => Some(Self::PreferRemote),
+            Self::Any | Self::Balanced | Self::PreferLocal | Self::PreferRemote => None,
+        }
+    }
+
     /// The value as the configuration has it.
     pub fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]

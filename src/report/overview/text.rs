@@ -159,5 +159,6 @@ fn title(topic: Topic) -> &'static str {
         Topic::Pause => "Paused",
         Topic::Request => "Pending request",
         Topic::DcsServers => "DCS servers",
+        Topic::Sites => "Sites",
     }
 }

@@ -18,8 +18,10 @@ use crate::report::plan::Report;
 use crate::report::plan::command::{Commands, DOWN, DRAIN, READY, WayBack};
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::outcome::Outcome;
+use crate::report::plan::release_changes::{ReleaseChanges, ReleaseChangesDocument};
 use crate::report::plan::runbook;
 use crate::report::problems::{FindingDocument, finding_json};
+use crate::report::sites::{self, SiteDocument};
 use crate::report::terminal::Detail;
 use crate::report::unknowns::ChecksDocument;
 use crate::rules::rebuild::ConcernWeight;
@@ -56,6 +58,8 @@ pub struct Document<'a> {
     outcome: Option<&'a Outcome>,
     /// The cluster before the first step. --check compares it with the cluster after the last one.
     start: &'a StartState,
+    /// What happens if a site is lost before the first step. Empty unless the members are spread over sites.
+    sites: Vec<SiteDocument<'a>>,
     /// Errors that the cluster has now.
     errors: Vec<String>,
     /// Warnings that bear on the plan.
@@ -65,6 +69,9 @@ pub struct Document<'a> {
     /// What a switchover from the present leader, a restore or a major upgrade rests on. Empty if there is none.
     claims: Vec<ClaimDocument<'a>>,
     checks: ChecksDocument<'a>,
+    /// Only in a plan that installs another release of Patroni.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    release_changes: Option<ReleaseChangesDocument<'a>>,
     /// Commands that show that ssh and sudo work on the hosts.
     access: Vec<String>,
     /// Conditions of patrolint wait that hold before the first step.
@@ -198,11 +205,13 @@ pub(crate) fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<
         progress,
         outcome: report.finished(),
         start: &report.start,
+        sites: sites::json(&report.sites),
         errors: report.hazards_after(0, &[Severity::Error]).collect(),
         warnings: report.hazards_after(0, &[Severity::Warning]).chain(warnings).collect(),
         findings: report.findings().into_iter().map(|(blocks, it)| finding_json(it, blocks)).collect(),
         claims: report.claims.json().into_iter().chain(report.checks.json()).collect(),
         checks: ChecksDocument::of(&report.coverage),
+        release_changes: report.release_changes.as_ref().map(ReleaseChanges::json),
         access: report.saved_commands().access(&plan.steps),
         before: texts(&plan.before),
         steps,

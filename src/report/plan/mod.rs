@@ -6,6 +6,7 @@ pub(crate) mod hazards;
 pub mod json;
 pub(crate) mod outcome;
 mod rebuild;
+pub(crate) mod release_changes;
 pub(crate) mod rows;
 pub(crate) mod runbook;
 pub(crate) mod script;
@@ -17,11 +18,12 @@ use std::collections::BTreeMap;
 
 use crate::assessment::claims::Claims;
 use crate::assessment::{Answer, Assessment};
-use crate::decision::plan::step::{Obstacle, Step, Writes};
+use crate::decision::plan::step::{Mishap, Obstacle, Step, Writes};
 use crate::decision::plan::{Plan, Progress};
 use crate::decision::prediction::Verdict;
 use crate::decision::prediction::open::{Assumption, Dependency, Fact};
 use crate::decision::prediction::seen::Seen;
+use crate::decision::quorum::sites::SiteLosses;
 use crate::evidence::cluster_identity::ClusterIdentity;
 use crate::evidence::coverage::Coverage;
 use crate::evidence::start_state::StartState;
@@ -30,12 +32,14 @@ use crate::model::severity::Severity;
 use crate::report::plan::command::Commands;
 use crate::report::plan::deployment::Deployment;
 use crate::report::plan::outcome::Outcome;
+use crate::report::plan::release_changes::ReleaseChanges;
 use crate::rules::rebuild::{ConcernWeight, RebuildChecks};
 use crate::words::obstacle::{self, Objection};
 use crate::words::phrase::listed;
 use crate::words::plan as words;
 use crate::words::prediction::{assumption, how_to_tell, missing};
 use crate::words::simulation::{durations, seconds};
+use crate::words::sites;
 
 /// The title of the document.
 pub(crate) const TITLE: &str = "Maintenance plan";
@@ -67,6 +71,10 @@ pub struct Report {
     pub(crate) start: StartState,
     /// What came of a saved plan, once all of its steps are done.
     pub(crate) outcome: Option<Outcome>,
+    /// What the release changes for this cluster, if the plan installs one.
+    pub(crate) release_changes: Option<ReleaseChanges>,
+    /// What the loss of each site would do before the first step.
+    pub(crate) sites: SiteLosses,
     /// What the commands need to know.
     pub(crate) deployment: Deployment,
     /// What a switchover rests on, if the plan has one.
@@ -91,7 +99,14 @@ impl Report {
     pub(crate) fn objection(&self) -> Option<Objection> {
         let astray = self.progress.as_ref().filter(|progress| !progress.differences.is_empty());
         let refusal = self.plan.obstacle.as_ref().filter(|it| !it.is_missing_version());
-        astray.map(obstacle::deviation).or_else(|| Some(obstacle::obstacle(refusal?, &self.plan.goal)))
+        if let Some(progress) = astray {
+            return Some(obstacle::deviation(progress));
+        }
+        let mut objection = obstacle::obstacle(refusal?, &self.plan.goal);
+        if let Some(Obstacle::Fails { mishap: Mishap::StopsWrites, .. } | Obstacle::OnlyStandby(_)) = refusal {
+            objection.details.extend(self.sites.restriction.as_ref().map(sites::restriction));
+        }
+        Some(objection)
     }
 
     fn lacks_fact(&self) -> bool {

@@ -23,6 +23,7 @@ use crate::rules::rebuild::ConcernWeight;
 use crate::words::phrase::{listed, sentence};
 use crate::words::plan as words;
 use crate::words::prediction::seen;
+use crate::words::sites;
 
 /// Where the titles begin and how wide they are, for the plan and for a step.
 const PLAN_TITLES: (usize, usize) = (2, 12);
@@ -62,6 +63,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         notes(report),
         findings(report, deployment, detail),
         concerns(report),
+        site_losses(report),
         unknowns::check_rows(&report.coverage, detail),
     ]
     .concat();
@@ -85,6 +87,15 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         out.gap();
         add_fields(preface, &mut out);
     }
+    let add_release_changes = |out: &mut Document<'_>| {
+        if let Some(changes) = &report.release_changes {
+            changes.write(report.plan.obstacle.as_ref(), detail == Detail::Full || !is_for_screen, out);
+        }
+    };
+    // Below a NO-GO, the steps continue the sentence under "What to do", so nothing may stand between them.
+    if report.plan.obstacle.is_none() {
+        add_release_changes(&mut out);
+    }
     // Steps that rest on a guess must not be followed. Those of a rebuild have a word in capitals for what is missing.
     let has_blanks = report.plan.rebuild.is_some() && report.lacks_fact();
     if !assessment.is_undetermined() && report.claims.gaps().is_empty() || has_blanks || detail == Detail::Full {
@@ -107,6 +118,9 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
             out.paragraph(2, 2, "-v adds the checks and rollbacks. -o plan.sh writes a script that runs them.");
         }
     }
+    if report.plan.obstacle.is_some() {
+        add_release_changes(&mut out);
+    }
     if detail == Detail::Full {
         out.gap();
         out.field("Evidence", &*one_line(&format!("{}.", seen(&report.seen).join("; "))));
@@ -119,7 +133,7 @@ fn add_fields(fields: Vec<Field>, out: &mut Document<'_>) {
     let mut last = "";
     for (title, text) in fields {
         let is_continued = std::mem::replace(&mut last, title) == title
-            && [PASSED, FIX, "Skipped", "Assumes", "Changed", "Left to do"].contains(&title);
+            && [PASSED, FIX, "Sites", "Skipped", "Assumes", "Changed", "Left to do"].contains(&title);
         let shown = if is_continued { "" } else { title };
         if title == FIX {
             add_help(out, shown, &one_line(&text));
@@ -280,6 +294,16 @@ fn concerns(report: &Report) -> Vec<Field> {
         }
     }
     fields
+}
+
+/// The members of each site, and what its loss would do before the first step.
+fn site_losses(report: &Report) -> Vec<Field> {
+    let all = &report.sites;
+    let losses = all.losses.iter().map(|loss| {
+        format!("If {} ({}) is lost now: {}", loss.site.name, listed(&loss.site.members), sites::loss(all, loss))
+    });
+    let doubt = (!all.losses.is_empty() && !all.is_dcs_placed).then(|| sites::DCS_NOT_PLACED.to_owned());
+    losses.chain(doubt).map(|text| ("Sites", text)).collect()
 }
 
 /// What to do about a no-go.

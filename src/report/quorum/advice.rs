@@ -6,11 +6,14 @@ use crate::decision::prediction::measure::Measure;
 use crate::decision::quorum::QuorumReport;
 use crate::decision::quorum::advice::Advice;
 use crate::decision::quorum::margins::Property;
+use crate::decision::quorum::sites::SiteRestriction;
 use crate::decision::quorum::situation::Mode;
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::model::config::global::SupposedSetting;
 use crate::report::document::Document;
 use crate::report::terminal::Detail;
 use crate::words::quorum_advice::{Suggestion, suggestion};
+use crate::words::{sites, ways};
 
 /// What to do about a verdict other than OK, the most urgent first.
 pub fn repairs(report: &QuorumReport<'_>) -> Vec<Suggestion> {
@@ -117,14 +120,46 @@ fn next_step(report: &QuorumReport<'_>) -> Suggestion {
     } else if members > 1 && margins.outcome(margins.leader()).winners == 0 {
         Suggestion::plain("Run patrolint predict crash on the same input to see how a replica can become eligible.")
     } else if report.situation.mode != Mode::Asynchronous && site_failures.any(lacks_standby_elsewhere) {
+        keep_remote_standby(report)
+    } else if report.sites.iter().any(|site| !margins.outcome(site.lost(margins)).has_dcs) {
         Suggestion::plain(
-            "Keep a synchronous standby outside the leader's site, because only a member with every commit is promoted. Raise \
-             synchronous_node_count, or tag the replicas in the leader's site nosync. Commits then wait for the other site.",
+            "Spread the DCS servers over at least three sites, so that a majority remains when one fails.",
         )
+    } else if SiteRestriction::of(&report.situation).is_some_and(|it| it.mode == CrossSiteMode::RemoteOnly)
+        && !vital_sites(report, margins).is_empty()
+    {
+        let mode = CrossSiteMode::PreferRemote;
+        Suggestion {
+            action: "Add a member in a third site, or let the standbys in the leader's site step in.".to_owned(),
+            command: ways::command(&Measure::Set(SupposedSetting::CrossSite(mode)), &report.situation.world.target),
+            effects: Vec::from_iter(sites::cost_of(mode).map(|cost| format!("Cost: {cost}."))),
+        }
     } else if !vital_sites(report, margins).is_empty() {
         Suggestion::plain("Add or move members and DCS servers, so that enough of them remain when a site fails.")
     } else {
         Suggestion::plain("Start any replica that is down, or add one. patrolint plan add lists the steps.")
+    }
+}
+
+/// How to get a synchronous standby that survives the leader's site.
+fn keep_remote_standby(report: &QuorumReport<'_>) -> Suggestion {
+    const GOAL: &str =
+        "Keep a synchronous standby outside the leader's site, because only a member with every commit is promoted.";
+    const COST: &str = "Commits then wait for the other site.";
+    let situation = &report.situation;
+    let knows_sites = situation.leader.is_some_and(|leader| situation.site_of(leader).is_some());
+    let prefers_remote =
+        matches!(situation.config.synchronous_cross_site, CrossSiteMode::PreferRemote | CrossSiteMode::RemoteOnly);
+    if !knows_sites || prefers_remote {
+        return Suggestion::plain(format!(
+            "{GOAL} Raise synchronous_node_count, or tag the replicas in the leader's site nosync. {COST}"
+        ));
+    }
+    let measure = Measure::Set(SupposedSetting::CrossSite(CrossSiteMode::PreferRemote));
+    Suggestion {
+        action: GOAL.to_owned(),
+        command: ways::command(&measure, &situation.world.target),
+        effects: vec![COST.to_owned()],
     }
 }
 

@@ -46,6 +46,8 @@ pub struct Document<'a> {
     synchronous_mode_active: bool,
     synchronous_mode_strict: bool,
     synchronous_node_count: i128,
+    /// The value that the leader follows. It is any if the leader has no site.
+    synchronous_cross_site: &'static str,
     failsafe_mode: bool,
     /// Something is broken now, or a finding denies the failover that the votes allow. The exit code is then 1.
     is_unsafe: bool,
@@ -142,6 +144,8 @@ struct DcsDocument<'a> {
 struct MemberDocument<'a> {
     name: &'a str,
     role: &'static str,
+    /// The site that it reports.
+    site: Option<String>,
     commit: StandingDocument,
     election: StandingDocument,
     /// Whether a server of the DCS is known to run on its host.
@@ -250,7 +254,7 @@ struct MarginsDocument<'a> {
     /// Every set of losses, small ones first; null: not tried, or more than 16 members.
     #[cfg_attr(feature = "internals", schemars(with = "Option<Vec<LossDocument<'a>>>"))]
     losses: Option<Losses<'a>>,
-    /// What comes of the loss of each --site.
+    /// What comes of the loss of each site that the members report, or that --site names.
     sites: Vec<LossDocument<'a>>,
 }
 
@@ -284,7 +288,7 @@ fn loss<'a>(report: &QuorumReport<'_>, margins: &Margins<'a>, lost: Nodes) -> Lo
             Writes::AfterLoops(_) => "after_next_loop",
             Writes::Stop => "stop",
         },
-        writes_wait_seconds: outcome.writes.seconds(config.ttl_seconds, config.loop_wait_seconds),
+        writes_wait_seconds: outcome.writes.seconds(config),
     }
 }
 
@@ -358,6 +362,7 @@ pub fn document<'a>(report: &'a QuorumReport<'a>) -> Document<'a> {
         synchronous_mode_active: situation.is_active,
         synchronous_mode_strict: config.synchronous_mode_strict,
         synchronous_node_count: config.synchronous_node_count,
+        synchronous_cross_site: situation.site_policy(situation.leader.unwrap_or_default()).mode().name(),
         failsafe_mode: config.failsafe_mode,
         is_unsafe: report.is_unsafe(),
         voided: voided_json(report.warnings()),
@@ -425,6 +430,7 @@ fn member<'a>(report: &QuorumReport<'_>, seat: &Seat<'a>) -> MemberDocument<'a> 
     MemberDocument {
         name: seat.name,
         role: words::role(seat.role),
+        site: report.situation.site_of(seat.name).map(str::to_owned),
         commit: standing(report, &seat.commit, words::in_commits),
         election: standing(report, &seat.election, words::in_elections),
         dcs: StandingDocument {

@@ -6,12 +6,13 @@ use crate::decision::quorum::commits::Contradiction;
 use crate::decision::quorum::margins::{Margins, Property, Writes};
 use crate::decision::quorum::overlap::Overlap;
 use crate::decision::quorum::seats::Seat;
+use crate::decision::quorum::sites::SiteRestriction;
 use crate::decision::quorum::situation::Mode;
 use crate::model::guarantee::Guarantee;
 use crate::report::unknowns;
 use crate::words::phrase::{any_of, listed, wal_size};
 use crate::words::prediction::{ailment, in_failsafe};
-use crate::words::quorum as words;
+use crate::words::{quorum as words, sites};
 
 /// What is wrong with the leader itself.
 pub fn leader_trouble(report: &QuorumReport<'_>) -> Option<String> {
@@ -48,9 +49,11 @@ pub fn causes(report: &QuorumReport<'_>) -> Vec<String> {
     causes
 }
 
-/// Why commits block now, or would block after a single failure.
+/// Why commits block now, or would block after the failure of one member or one site.
 fn blocked_commits(report: &QuorumReport<'_>, margins: &Margins<'_>) -> Vec<String> {
-    let mut outcomes = (0..margins.names().len()).map(|index| 1 << index).chain([0]).map(|set| margins.outcome(set));
+    let members = (0..margins.names().len()).map(|index| 1 << index);
+    let sites = report.sites.iter().map(|site| site.lost(margins));
+    let mut outcomes = members.chain(sites).chain([0]).map(|set| margins.outcome(set));
     if !outcomes.any(|it| it.writes == Writes::Stop && it.holds(Property::Failover)) {
         return Vec::new();
     }
@@ -59,7 +62,7 @@ fn blocked_commits(report: &QuorumReport<'_>, margins: &Margins<'_>) -> Vec<Stri
     } else {
         "Commits block until enough synchronous standbys acknowledge them."
     };
-    vec![rule.to_owned()]
+    vec![SiteRestriction::of(&report.situation).map_or_else(|| rule.to_owned(), |it| sites::restriction(&it))]
 }
 
 /// Why no member would replace the leader.
@@ -134,8 +137,10 @@ pub fn risks(report: &QuorumReport<'_>) -> Vec<String> {
         let effect = if has_failsafe { "no failover is possible" } else { "there is an outage" };
         format!("If {server} fails, {effect}.")
     });
+    let unplaced =
+        (!report.sites.is_empty() && !servers.are_on_member_hosts()).then(|| sites::DCS_NOT_PLACED.to_owned());
     let sync = contradictions.map(words::contradiction).chain(coming_weakness(report));
-    unknowns::doubts(&report.seen).chain(request).chain(sync).chain(dcs).collect()
+    unknowns::doubts(&report.seen).chain(request).chain(sync).chain(dcs).chain(unplaced).collect()
 }
 
 fn coming_weakness(report: &QuorumReport<'_>) -> Option<String> {

@@ -14,6 +14,7 @@ use crate::report::coverage::{CoverageDocument, add_metrics, add_to_service};
 use crate::report::format::Format;
 use crate::report::monitoring::{Metric, Service, command_label, group_label};
 use crate::report::problems::{FindingDocument, VoidedDocument, finding_json, voided_json};
+use crate::report::sites::{self, SiteDocument};
 use crate::report::status::{Outlook, Status, fact, words};
 use crate::report::unknowns::ChecksDocument;
 use crate::report::verdict::AssessmentDocument;
@@ -40,6 +41,8 @@ pub struct Document<'a> {
     condition: ConditionDocument,
     /// What happens if the leader crashes.
     failover: FailoverDocument<'a>,
+    /// What happens if a site is lost. Empty unless the members are spread over sites.
+    sites: Vec<SiteDocument<'a>>,
     /// What happens in a switchover without a named candidate.
     switchover: SwitchoverDocument<'a>,
     /// The earliest time that the backups can restore. null: the input shows no backup.
@@ -60,6 +63,8 @@ pub struct Document<'a> {
 #[cfg_attr(feature = "internals", derive(schemars::JsonSchema))]
 struct MemberDocument<'a> {
     name: &'a str,
+    /// The site that it reports.
+    site: Option<&'a str>,
     host: Option<&'a str>,
     role: Option<&'a str>,
     state: Option<&'a str>,
@@ -138,6 +143,7 @@ impl ConditionDocument {
 pub(crate) fn document(status: &Status) -> Document<'_> {
     let members = status.overview.members.iter().map(|(name, facts)| MemberDocument {
         name,
+        site: status.member_sites.get(name).map(String::as_str),
         host: status.hosts.get(name).map(String::as_str),
         role: fact(facts, Topic::Role),
         state: fact(facts, Topic::State),
@@ -174,6 +180,7 @@ pub(crate) fn document(status: &Status) -> Document<'_> {
             downtime_seconds: downtime,
             summary: words::crash(status),
         },
+        sites: sites::json(&status.sites),
         switchover: SwitchoverDocument {
             outlook: Outlook::of(&status.switchover),
             winners: &status.switchover.evaluation.winners,

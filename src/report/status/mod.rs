@@ -16,6 +16,7 @@ use crate::assessment::condition::{Condition, Failure};
 use crate::assessment::{Answer, Assessment, ClusterFacts};
 use crate::decision::plan::rebuild::recovery::Timelines;
 use crate::decision::prediction::{Prediction, Verdict};
+use crate::decision::quorum::sites::SiteLosses;
 use crate::evidence::ClusterSnapshot;
 use crate::evidence::coverage::Coverage;
 use crate::evidence::overview::{Known, Overview, Topic};
@@ -40,6 +41,10 @@ pub struct Status {
     group: Option<u32>,
     /// The host of each member's PostgreSQL.
     hosts: BTreeMap<String, String>,
+    /// The site of each member that reports one.
+    pub(crate) member_sites: BTreeMap<String, String>,
+    /// What the loss of each site would do.
+    pub(crate) sites: SiteLosses,
     /// The version of PostgreSQL on each member that SQL shows.
     versions: BTreeMap<String, String>,
     /// Whether the input shows who leads and which members there are.
@@ -124,7 +129,12 @@ impl Status {
             key_seconds: cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get("leader")?.ttl_seconds),
             versions: cluster.probes.sql.iter().filter_map(version).collect(),
             hosts: overview.members.keys().filter_map(host).collect(),
-            has_state: cluster.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.lacks_leader_object()),
+            member_sites: BTreeMap::new(),
+            sites: SiteLosses::default(),
+            has_state: cluster.dcs.as_ref().is_some_and(|dcs| {
+                let may_hide_leader = dcs.lacks_leader_object() || (dcs.is_list_of_members() && !dcs.settles("leader"));
+                dcs.settles_state() && !may_hide_leader
+            }),
             has_logs: report.snapshot.read.iter().any(|file| file.form.starts_with("a log")),
             overview,
             group: cluster.group,

@@ -20,6 +20,7 @@ use crate::words::phrase::{counted, listed, sentence, size};
 use crate::words::prediction::lookup;
 use crate::words::quorum::cluster_subject;
 use crate::words::reason::refusal;
+use crate::words::sites;
 
 /// So many findings are printed without `--verbose`.
 const LISTED_FINDINGS: usize = 5;
@@ -125,21 +126,26 @@ pub fn condition(status: &Status, verdict: Assessment, history: &str, detail: De
 
 /// A column is left out if the input does not show it for any member.
 fn member_table(status: &Status) -> Block<'static> {
-    let heading = ["member", "host", "role", "state", "lag", "Patroni", "PostgreSQL"].map(|it| Tone::Faint.of(it));
-    let rows: Vec<_> = status.overview.members.iter().map(|(name, facts)| row(status, name, facts)).collect();
-    let is_known = |column: &usize| *column == 0 || rows.iter().any(|row| row[*column].text() != "?");
+    let heading = ["site", "member", "host", "role", "state", "lag", "Patroni", "PostgreSQL"];
+    let mut members = Vec::from_iter(&status.overview.members);
+    members.sort_by_key(|(name, _)| status.member_sites.get(*name));
+    let rows: Vec<_> = members.into_iter().map(|(name, facts)| row(status, name, facts)).collect();
+    let is_known = |column: &usize| heading[*column] == "member" || rows.iter().any(|row| row[*column].text() != "?");
     let columns: Vec<usize> = (0..heading.len()).filter(is_known).collect();
-    let shown = |row: &[Cell; 7]| columns.iter().map(|column| row[*column].clone()).collect();
+    let heading = heading.map(|it| Tone::Faint.of(it));
+    let shown = |row: &[Cell; 8]| columns.iter().map(|column| row[*column].clone()).collect();
     Block::Table(shown(&heading), rows.iter().map(shown).collect())
 }
 
-fn row(status: &Status, name: &str, facts: &[Known]) -> [Cell; 7] {
+fn row(status: &Status, name: &str, facts: &[Known]) -> [Cell; 8] {
     let shown = |value: Option<&str>| value.map_or_else(|| Tone::Open.of("?"), Cell::new);
     let lag = match fact(facts, Topic::Lag).map(|lag| lag.parse().map_or_else(|_| lag.to_owned(), size)) {
         _ if status.overview.leader.as_deref() == Some(name) => Cell::new("-"),
         lag => shown(lag.as_deref()),
     };
+    let without_site = (!status.member_sites.is_empty()).then_some("-");
     [
+        shown(status.member_sites.get(name).map(String::as_str).or(without_site)),
         Cell::new(name),
         shown(status.hosts.get(name).map(String::as_str)),
         shown(fact(facts, Topic::Role)),
@@ -159,6 +165,7 @@ fn add_predictions(status: &Status, out: &mut Document<'_>) {
     };
     let title = Some(format!("If {} crashes", one_line(leader))).filter(|title| title.len() + 2 <= TITLE_WIDTH);
     out.field(title.as_deref().unwrap_or("Leader crash"), &*one_line(&words::crash(status)));
+    add_site_losses(status, out);
     let reasons = refusal(&status.switchover);
     let is_refused = [&status.crash, &status.switchover].map(Outlook::of) == [Outlook::Refused; 2];
     if is_refused && reasons == refusal(&status.crash) {
@@ -169,6 +176,21 @@ fn add_predictions(status: &Status, out: &mut Document<'_>) {
             "Switchover",
             &*one_line(&[Some(words::switchover(status)), reach].into_iter().flatten().collect::<Vec<_>>().join(" ")),
         );
+    }
+}
+
+fn add_site_losses(status: &Status, out: &mut Document<'_>) {
+    for loss in &status.sites.losses {
+        let (condition, result) =
+            (format!("If {} is lost", one_line(&loss.site.name)), sites::loss(&status.sites, loss));
+        if condition.len() + 2 <= TITLE_WIDTH {
+            out.field(&condition, &*one_line(&result));
+        } else {
+            out.field("Site failure", &*one_line(&format!("{condition}: {result}")));
+        }
+    }
+    if !status.sites.losses.is_empty() && !status.sites.is_dcs_placed {
+        out.field("", sites::DCS_NOT_PLACED);
     }
 }
 

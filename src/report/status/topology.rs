@@ -17,6 +17,7 @@ fn member_card(status: &Status, upstream: Option<usize>, [name, state]: Tile) ->
     let name = name.text().to_owned();
     let known = status.overview.members.get(&name).map(Vec::as_slice).unwrap_or_default();
     let facts = [
+        status.member_sites.get(&name).map(|site| format!("site {site}")),
         status.hosts.get(&name).cloned(),
         fact(known, Topic::Patroni).map(|version| format!("Patroni {version}")),
         status.postgresql(&name, known).map(|version| format!("PostgreSQL {version}")),

@@ -16,7 +16,7 @@ use crate::words::coverage::lost_guarantee;
 use crate::words::phrase::{any_of, counted, listed};
 use crate::words::quorum::cluster_subject;
 use crate::words::reason::refusal;
-use crate::words::{losses, prediction};
+use crate::words::{losses, prediction, sites};
 
 /// What to do if the input does not show enough.
 pub const COLLECT: &str = "Capture the full state on a member, and use that file as the input:";
@@ -102,6 +102,8 @@ fn risk(status: &Status) -> String {
         names @ [_, ..] if status.problems.is_empty() => format!("has no running PostgreSQL on {}", listed(names)),
         _ => format!("has {}", counted(status.problems.len(), "problem")),
     };
+    let hanging =
+        sites::sole_standbys(&status.sites).map(|names| format!("would block all commits if {names} were lost"));
     let risk = match (Outlook::of(&status.crash), Outlook::of(&status.switchover)) {
         _ if !status.is_firm() => return problems,
         (Outlook::Refused, _) if !status.crash.catching_up.is_empty() => {
@@ -113,7 +115,7 @@ fn risk(status: &Status) -> String {
         (_, Outlook::Unsafe) => "is not ready for a switchover",
         _ if status.refuses_named_candidates => "would refuse a switchover to a named candidate",
         (Outlook::Unknown, _) => return format!("{problems}, and a failover is not certain to work"),
-        _ => &problems,
+        _ => hanging.as_ref().unwrap_or(&problems),
     };
     // Keys can be stale, so only the members themselves show that the cluster is running.
     let mut layers = status.coverage.layers.iter().filter(|it| matches!(it.layer, Layer::RestApi | Layer::Postgresql));
