@@ -86,7 +86,6 @@ const ROWS: [Row; 31] = [
     local("restapi.server_tokens", Written::Anyhow, "Patroni treats it as original"),
     local("log.level", Written::Anyhow, "Patroni does not start, because Python's logging refuses the level").fatal(),
     local("citus.databases", Written::Anyhow, "Patroni ignores the section citus, and runs the node without Citus")
-        .releases(">= 5.0.0")
         .fatal(),
     dynamic("synchronous_cross_site", Written::Anyhow, "Patroni chooses synchronous standbys from any site"),
     local("log.type", Written::Anyhow, "Patroni writes a plain log"),

@@ -444,7 +444,7 @@ fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a>, key: &'static Key, found: &
     let is_parameter = matches!(spot.section(), ["postgresql", "parameters"]);
     let is_list_of_rules =
         spot.section() == ["postgresql"] && matches!(general_key(spot.name()), "pg_hba" | "pg_ident");
-    let is_list_of_databases = spot.path == ["citus", "databases"] && is_read(subject, &spot.path);
+    let is_list_of_databases = spot.path == ["citus", "databases"];
     let before = found.len();
     match node.value {
         // Whether a parameter is of its type is another rule's; the smallest values are, too.
@@ -455,6 +455,8 @@ fn judge<'a>(subject: &Subject<'_>, spot: &Spot<'a>, key: &'static Key, found: &
                 found.push((node, Fault::Range(Number { minimum: None, ..number }.limits())));
             }
         }
+        // PTL122 reports it.
+        _ if is_list_of_databases && !is_read(subject, &spot.path) => {}
         _ if is_list_of_databases
             && root(subject, spot.document).and_then(|it| it.at(&["citus", "database"])).is_some() =>
         {
