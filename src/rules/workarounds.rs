@@ -1,7 +1,7 @@
 //! Gives the page of a known bug the workarounds that every other command offers.
 
 use crate::decision::prediction::KnownBug;
-use crate::decision::prediction::workaround::Workaround;
+use crate::decision::prediction::ways::workarounds_in;
 use crate::model::command::CommandTarget;
 use crate::rules::facts::Scene;
 use crate::rules::registry::Rule;
@@ -17,5 +17,5 @@ pub(super) fn exist_for(rule: &Rule) -> bool {
 pub(super) fn help(rule: &Rule, scene: &Scene<'_>) -> String {
     let Some(world) = scene.world().filter(|_| exist_for(rule)) else { return String::new() };
     // The options that reach the cluster are added later, to all commands of a finding.
-    workarounds::help(&Workaround::in_cluster(world), &CommandTarget::of_scope(&world.scope, None))
+    workarounds::help(&workarounds_in(world), &CommandTarget::of_scope(&world.scope, None))
 }

@@ -39,7 +39,7 @@ fn every_configuration_has_the_findings_that_it_deserves() {
         for (_, _, outcome) in check(&registry, &snapshot, given) {
             let Outcome::Checked(findings) = outcome else { continue };
             // The bugs that a release has in any cluster say nothing about these configurations.
-            for finding in findings.into_iter().filter(|finding| finding.latent_in.is_none()) {
+            for finding in findings.into_iter().filter(|finding| finding.latent_in.is_none() || !finding.is_in_file) {
                 let told = place(folder, &snapshot, &finding);
                 assert!(!format!("{finding:?}").contains(SECRET), "{told} tells a secret");
                 match missing.iter().position(|expected| *expected == told) {

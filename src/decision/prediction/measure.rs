@@ -10,9 +10,11 @@ use crate::decision::prediction::workaround::{Workaround, WorkaroundKind};
 use crate::decision::quorum::outlook::settle;
 use crate::evidence::node::Origin;
 use crate::evidence::world::World;
+use crate::input::source_map::NOWHERE;
 use crate::model::cluster::Restriction;
 use crate::model::config::global::SupposedSetting;
 use crate::model::version::PatroniVersion;
+use crate::parse::json;
 
 /// Something that can be done or waited for.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -110,7 +112,7 @@ impl Measure {
             Self::FailoverAfterLoss(candidate) => {
                 vec![(after_loss(world, &lost(world, question)), Question::failover_to(candidate))]
             }
-            Self::Workaround(workaround) => workaround.applied(world, question),
+            Self::Workaround(workaround) => worked_around(world, question, workaround),
             Self::Upgrade { leader, release, .. } => {
                 let mut upgraded = world.clone();
                 upgraded.suppose_release(*release, |name, _| name == leader);
@@ -120,6 +122,44 @@ impl Measure {
                 vec![(upgraded, question.clone())]
             }
         }
+    }
+}
+
+/// Each workaround is one of the other measures, after a preparation if it needs one.
+fn worked_around(world: &World, question: &Question, workaround: &Workaround) -> Vec<(World, Question)> {
+    let mut world = world.clone();
+    let leader = world.leader().unwrap_or_default().to_owned();
+    let candidate = named_candidate(question).unwrap_or_default();
+    let measure = match workaround.kind {
+        WorkaroundKind::OmitCandidate => Measure::Request(Kind::Switchover, immediate(Some(&leader), None)),
+        WorkaroundKind::RaiseNodeCount => {
+            let voters = workaround.cluster.as_ref().map_or(0, |cluster| cluster.voters.len());
+            Measure::Set(SupposedSetting::SynchronousNodeCount(voters as i128))
+        }
+        WorkaroundKind::ExcludeOthers => {
+            let tags = json::parse(NOWHERE, r#"{"nosync": true}"#).expect("the text is a constant");
+            let others = world.nodes.keys().filter(|name| **name != leader && *name != candidate);
+            for name in others.cloned().collect::<Vec<_>>() {
+                world.suppose_tags(&name, &tags.value);
+            }
+            Measure::AwaitSync
+        }
+        WorkaroundKind::LeaveQuorumMode => {
+            // Among equal standbys Patroni's choice is open. The user waits until it falls on the candidate.
+            let ahead_of_all = motion::written(&world) + 1;
+            world.suppose_received(candidate, ahead_of_all);
+            Measure::Set(SupposedSetting::SynchronousMode)
+        }
+        WorkaroundKind::Upgrade => Measure::Upgrade { leader, release: workaround.fixed_in, or_newer: true },
+    };
+    measure.applied(&world, question)
+}
+
+/// The candidate that a request names.
+pub(super) fn named_candidate(question: &Question) -> Option<&str> {
+    match question {
+        Question::Change { request, .. } => request.candidate(),
+        Question::Crash { .. } | Question::Event { .. } => None,
     }
 }
 

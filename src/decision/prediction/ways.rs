@@ -11,9 +11,9 @@ use crate::decision::prediction::evaluation::{Evaluation, Outcome, evaluate};
 use crate::decision::prediction::event::Event;
 use crate::decision::prediction::gate::Gate;
 use crate::decision::prediction::known_bug::KnownBug;
-use crate::decision::prediction::measure::{Measure, immediate, lost, node_count_including};
+use crate::decision::prediction::measure::{Measure, immediate, lost, named_candidate, node_count_including};
 use crate::decision::prediction::question::{MAXIMUM_TRIED, Question, Via};
-use crate::decision::prediction::workaround::Workaround;
+use crate::decision::prediction::workaround::{AffectedCluster, Workaround, WorkaroundKind};
 use crate::evidence::world::World;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Restriction, SyncKey, SyncState};
@@ -105,7 +105,8 @@ pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, 
     if KnownBug::of_candidate(world, question, evaluation).is_some() {
         // The leader may be about to lower the quorum by itself.
         let wait = advisable(world, question, Measure::AwaitSync);
-        return wait.into_iter().chain(Workaround::ways(world, question)).collect();
+        let workarounds = Workaround::all(named_candidate(question), AffectedCluster::of(world).as_ref());
+        return wait.into_iter().chain(workarounds.iter().filter_map(|it| way_around(world, question, it))).collect();
     }
     let search = Search { world, question, evaluation };
     let open = |measure: Measure| {
@@ -125,6 +126,31 @@ pub(crate) fn find(world: &World, question: &Question, evaluation: &Evaluation, 
     ways.sort_by_key(|way| (way.risk(), way.stops_writes()));
     ways.truncate(MAXIMUM_WAYS);
     ways
+}
+
+/// The workarounds that work in this cluster while no candidate is named yet; none if the bug does not affect it.
+pub(crate) fn workarounds_in(world: &World) -> Vec<Workaround> {
+    let Some(cluster) = AffectedCluster::of(world) else { return Vec::new() };
+    let mut switchovers = cluster.voters.iter().take(MAXIMUM_TRIED).map(|name| Question::switchover_to(name));
+    let blocked = switchovers.find(|it| KnownBug::of_candidate(world, it, &evaluate(world, it)).is_some());
+    let mut workarounds = Workaround::all(None, Some(&cluster));
+    // If something else refuses every candidate as well, the model cannot tell the workarounds apart.
+    if let Some(question) = blocked {
+        workarounds.retain(|workaround| way_around(world, &question, workaround).is_some());
+    }
+    workarounds
+}
+
+/// `None` if the request is still refused after the workaround, or if it would promote an asynchronous standby.
+fn way_around(world: &World, question: &Question, workaround: &Workaround) -> Option<Way> {
+    let way = advisable(world, question, Measure::Workaround(Box::new(workaround.clone())))?;
+    if workaround.kind != WorkaroundKind::LeaveQuorumMode {
+        return Some(way);
+    }
+    // A failover, unlike a switchover, is also accepted if Patroni has chosen another synchronous standby.
+    let standbys = way.awaited_sync.as_ref()?.sync_standby.as_deref()?;
+    let is_synchronous = standbys.split(',').any(|name| Some(name) == named_candidate(question));
+    is_synchronous.then_some(way)
 }
 
 /// The way that a measure opens, unless it can promote a member on an old timeline while another one has the commits of a newer one.
@@ -182,10 +208,7 @@ impl Search<'_> {
 
     /// Members other than the leader, and only the named candidate if there is one.
     fn in_question(&self) -> impl Iterator<Item = &str> {
-        let candidate = match self.question {
-            Question::Change { request, .. } => request.candidate(),
-            Question::Crash { .. } | Question::Event { .. } => None,
-        };
+        let candidate = named_candidate(self.question);
         let names = self.world.nodes.keys().map(String::as_str);
         let leader = self.world.leader();
         names.filter(move |name| Some(*name) != leader && candidate.is_none_or(|it| it == *name)).take(MAXIMUM_TRIED)

@@ -95,7 +95,8 @@ impl NodeFile<'_> {
     fn members(&self, scope: &str) -> Option<Vec<SketchedMember>> {
         let (tags, site) = (self.document.get("tags"), self.document.get("site"));
         let are_known = tags.into_iter().chain(site).all(|value| is_known(self.sources, value));
-        if !are_known || has_open_lines(self.sources, self.document.span) {
+        let mut sections = [tags, self.document.get("bootstrap")].into_iter().flatten();
+        if !are_known || sections.any(|section| has_open_lines(self.sources, section.span)) {
             return None;
         }
         let name = self.document.get("name");
@@ -115,7 +116,8 @@ impl NodeFile<'_> {
         }
         // A rendering that is not whole lacks a part of its template. Only that of a chart never counts as whole.
         let source = self.sources.get(self.configuration.source);
-        if source.origins().is_some() && !source.is_whole() {
+        let is_partly_rendered = source.origins().is_some() && !source.is_whole();
+        if is_partly_rendered || has_open_lines(self.sources, self.document.span) {
             return None;
         }
         let name = match self.node {

@@ -93,12 +93,15 @@ pub(super) fn closing_lines(report: &Report<'_>, groups: &[FindingGroup<'_>], de
         (count, _) => ran.push(format!("{count} other files were not used; -v lists them.")),
     }
     ran.extend(suppressed(report));
-    if !report.omitted.is_empty() && detail != Detail::Full {
-        let count = grouped(report.omitted.iter().map(|it| &it.finding), snapshot).len();
+    let (bugs, omitted): (Vec<_>, Vec<_>) = report.omitted.iter().partition(|it| it.finding.latent_in.is_some());
+    if !bugs.is_empty() && detail != Detail::Full {
+        let codes = BTreeSet::from_iter(bugs.iter().map(|it| &it.finding.code));
+        ran.push(format!("-v lists {} that could affect such a cluster.", counted(codes.len(), "known Patroni bug")));
+    }
+    if !omitted.is_empty() && detail != Detail::Full {
+        let count = grouped(omitted.iter().map(|it| &it.finding), snapshot).len();
         // One of these notes says that a template was checked only in part, which an OK must not hide.
-        let usual = report.omitted.iter().filter(|it| it.reason == OmissionReason::Usual);
-        // Known bugs are too many to name.
-        let usual = usual.filter(|it| it.finding.latent_in.is_none());
+        let usual = omitted.iter().filter(|it| it.reason == OmissionReason::Usual);
         let rules = BTreeSet::from_iter(usual.map(|it| format!("{} {}", it.finding.code, it.finding.slug)));
         let rules = Vec::from_iter(rules).join(", ");
         let named = if rules.is_empty() { rules } else { format!(" ({rules})") };

@@ -1,13 +1,13 @@
 //! What to do if a known bug refuses every switchover to a named candidate.
 
-use crate::decision::prediction::workaround::Workaround;
+use crate::decision::prediction::ways::workarounds_in;
 use crate::evidence::world::World;
 use crate::report::document::Document;
 use crate::words::workarounds::advice;
 
 /// Adds the workarounds as a numbered list, or nothing if the bug does not affect the cluster.
 pub(super) fn add(world: &World, out: &mut Document<'_>) {
-    let workarounds = Workaround::in_cluster(world);
+    let workarounds = workarounds_in(world);
     let steps = workarounds.iter().map(|it| advice(it, &world.target)).map(|advice| (advice.text, advice.run));
     out.steps("To switch over despite the bug (choose one)", steps);
     if !workarounds.is_empty() {
