@@ -5,7 +5,9 @@ mod diagnose;
 mod plan;
 mod present;
 mod rebuild;
+mod release_changes;
 mod selection;
+mod sites;
 mod status;
 
 use std::collections::{BTreeMap, BTreeSet};

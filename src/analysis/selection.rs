@@ -59,6 +59,8 @@ fn coverage(report: &Report<'_>, snapshot: &Snapshot) -> Coverage {
         Report::Plan(report) => report.coverage.clone(),
         Report::Change(report) => {
             let mut coverage = Coverage::of(&report.after.snapshot, &[Premise::NoIncident]);
+            // The report itself names the unknown keys that the change adds.
+            coverage.gaps.retain(|gap| gap.kind != UnknownKind::UnknownRelease);
             coverage
                 .add_gaps(Coverage::of(report.before, &[Premise::NoIncident]).gaps.into_iter().chain(report.gaps()));
             coverage.gaps.retain(|_| !report.has_same_files());

@@ -90,8 +90,8 @@ impl Answer {
     pub(crate) fn assess(self, coverage: Option<&Coverage>) -> Assessment {
         use Question::{Event, FaultTolerance, Plan, Request, Requirement};
         let has_gaps = coverage.is_some_and(|it| !it.is_complete());
-        // A missing row can be the member that would take over.
-        let is_guess = coverage.is_some_and(|it| it.has(UnknownKind::CutShort))
+        // A missing row can be the member that would take over, and an unknown release can accept what the known ones refuse.
+        let is_guess = coverage.is_some_and(|it| it.has(UnknownKind::CutShort) || it.has(UnknownKind::UnknownRelease))
             && matches!(self.question, Event { .. } | FaultTolerance | Plan | Request | Requirement);
         let harm = if is_guess { Harm::None } else { self.harm };
         let (headline, exit, state) = table::row(self.question, harm, has_gaps || self.lacks_facts);

@@ -11,6 +11,7 @@ use clap::{Arg, Command, CommandFactory};
 
 use crate::cli::CommandLine;
 use crate::cli::hints::subcommands;
+use crate::model::version::PatroniVersion;
 use crate::report::terminal::Look;
 use crate::words::plan::conditions;
 
@@ -72,7 +73,7 @@ impl HelpPage {
         let sections = text.trim().split("\n\n").filter_map(|section| section.split_once(":\n"));
         let filled = |body: &str| match body {
             "  {conditions}" => format!("  {}", conditions().replace(", ", "\n  ")),
-            _ => body.to_owned(),
+            _ => body.replace("{newest}", &PatroniVersion::newest().to_string()),
         };
         Some(Self {
             featured: featured.split_whitespace().collect(),

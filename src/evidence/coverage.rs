@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::evidence::input_assumptions::InputAssumption;
 use crate::evidence::node::Given;
 use crate::evidence::premises::Premise;
-use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
+use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot, unknown_release};
 use crate::model::unknown::{Unknown, UnknownKind};
 use crate::model::version::PatroniVersion;
 use crate::parse::forms::content::ViewKind;
@@ -89,6 +89,7 @@ impl Coverage {
         gaps.extend(others.cloned());
         let given = Given { patroni: snapshot.given_release, ..Given::default() };
         for cluster in clusters() {
+            gaps.extend(unknown_release::of_unknown_parts(snapshot, cluster, given));
             gaps.extend(premises.iter().flat_map(|premise| cluster.unknowns_about(premise, given)));
         }
         let incomplete = clusters().flat_map(|cluster| &cluster.probes.incomplete);

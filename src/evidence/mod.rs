@@ -26,6 +26,7 @@ pub(crate) mod key_changes;
 pub mod lag;
 mod log_ending;
 pub mod logged_faults;
+pub(crate) mod member_files;
 pub mod member_list;
 pub(crate) mod member_record;
 pub(crate) mod member_states;
@@ -49,6 +50,7 @@ pub(crate) mod saved_output;
 pub mod settings_versions;
 pub mod start_state;
 pub mod tools;
+pub(crate) mod unknown_release;
 pub mod upkeep;
 pub(crate) mod views;
 pub mod wal_retention;
@@ -373,6 +375,8 @@ pub struct Dcs {
     pub incomplete: Option<String>,
     /// Why the data may be stale or inconsistent, in words: for example, it was read without a majority.
     pub doubts: Vec<String>,
+    /// The columns and roles in a list of members that no known release prints, such as `the column Zone` or `the role Witness`.
+    pub unknown_parts: Vec<String>,
     /// What controls the pod of each member, in Kubernetes.
     pub owners: BTreeMap<String, PodOwner>,
 }

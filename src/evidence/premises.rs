@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::evidence::ClusterSnapshot;
 use crate::evidence::node::Given;
+use crate::evidence::{ClusterSnapshot, unknown_release};
 use crate::logs::terms::FailedPromotion;
 use crate::model::problem::Problem;
 use crate::model::unknown::{About, Unknown, UnknownKind};
@@ -23,12 +23,15 @@ pub(crate) enum Premise {
     Restart,
     /// The clients can log in.
     ClientLogin,
+    /// The members run a major release that patrolint knows, or the user has said which release they behave like.
+    KnownMajor,
 }
 
 impl ClusterSnapshot {
     pub(crate) fn unknowns_about(&self, premise: &Premise, given: Given) -> Vec<Unknown> {
         match premise {
             Premise::NoIncident => self.ongoing_incidents.iter().map(|it| self.unknown_end(it)).collect(),
+            Premise::KnownMajor => Vec::from_iter(unknown_release::of_unknown_major(self, given)),
             Premise::Streams => Vec::from_iter(self.stream_doubt(given)),
             Premise::Promotion(member) => Vec::from_iter(self.promotion_doubt(member)),
             Premise::ClientLogin => {

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 use crate::evidence::dcs_servers::host_and_port;
 use crate::evidence::node::{Given, Node};
 use crate::evidence::{ClusterSnapshot, LocalConfiguration};
+use crate::model::cluster::site_in;
 use crate::model::typed_time::recorded_seconds;
 use crate::parse::python;
 use crate::parse::tree::Node as Tree;
@@ -31,6 +32,8 @@ pub struct Upkeep {
     pub replay_backlog_bytes: i128,
     /// Whether its configuration requires a watchdog.
     pub requires_watchdog: bool,
+    /// The `site` in its configuration, which a release without sites does not publish.
+    pub configured_site: Option<String>,
 }
 
 impl Upkeep {
@@ -74,6 +77,7 @@ impl Upkeep {
                 has_scheduled_restart: field("scheduled_restart").is_some(),
                 replay_backlog_bytes: replay_backlog_bytes(answer, key).unwrap_or(0),
                 requires_watchdog: cluster.watched.contains(name),
+                configured_site: files.get(name).and_then(|file| site_in(file.get("site"))),
             }
         };
         cluster

@@ -16,6 +16,12 @@ use crate::parse::secrets::{
 };
 use crate::parse::tree::{Mapping, Node, Secret, Span, Style, Text, Value};
 
+/// The setting whose keys are principals of ZooKeeper.
+const ACLS: &str = "zookeeper.set_acls";
+
+/// The schemes of ZooKeeper's ACLs, which can stand before the first colon of a principal.
+pub(crate) const ACL_SCHEMES: [&str; 6] = ["x509", "digest", "sasl", "ip", "world", "auth"];
+
 /// The words of the messages of Patroni and PostgreSQL, one on each line.
 pub(crate) static LOGGED_WORDS: &str = include_str!("disclosure/words.txt");
 
@@ -194,6 +200,7 @@ impl Place {
             Self::Known(Document::Local, section) if name == "dcs" && path(section) == "bootstrap" => {
                 Self::root(Origin::Dynamic)
             }
+            Self::Known(_, section) if path(section) == ACLS => Self::of(section.content()),
             Self::Known(document, section) => match section.below(name) {
                 Some(next) if path(next).ends_with("parameters") || path(next).ends_with("recovery_conf") => {
                     Self::Parameters
@@ -206,7 +213,7 @@ impl Place {
                 }
                 // A scalar where a section of any name may stand is a key in the wrong place.
                 Some(next) if is_scalar && next.is_section() && path(next).ends_with(".*") => Self::misplaced(name),
-                Some(next) if next.is_section() => Self::Known(document, next),
+                Some(next) if next.is_section() || path(next) == ACLS => Self::Known(document, next),
                 Some(next) => Self::of(next.content()),
                 None => Self::misplaced(name),
             },
@@ -256,6 +263,16 @@ impl Place {
             Self::Field | Self::Options => Content::Name,
             Self::Holds(content) => content,
             Self::Parameters | Self::Unknown | Self::Secret => Content::Hidden,
+        }
+    }
+
+    /// What stands for a key that is not shown. Of a principal in an ACL, rules need the scheme, or that there is a colon.
+    fn hidden_key(self, name: &str, number: usize) -> String {
+        let is_principal = matches!(self, Self::Known(_, section) if path(section) == ACLS);
+        match name.split_once(':') {
+            Some((scheme, _)) if is_principal && ACL_SCHEMES.contains(&scheme) => format!("{scheme}:***{number}"),
+            Some(_) if is_principal => format!("***{number}:***"),
+            _ => format!("***{number}"),
         }
     }
 
@@ -603,7 +620,7 @@ impl Walk<'_> {
                 false => {
                     self.hide(entry.key.span);
                     // Keys become names of settings; these are distinguished and reveal nothing.
-                    entry.key.value = Value::String(format!("***{}", index + 1).into());
+                    entry.key.value = Value::String(place.hidden_key(&name, index + 1).into());
                 }
             }
             let below = place.below(&name, is_scalar);

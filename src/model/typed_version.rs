@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use crate::model::postgresql::parameter::KNOWN_MAJORS;
 use crate::model::postgresql::version::PostgresVersion;
-use crate::model::version::PatroniVersion;
+use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 
 /// PostgreSQL's first major that Patroni can run. Patroni's own numbers are far below it.
 const FIRST_POSTGRES_MAJOR: u16 = 9;
@@ -34,11 +34,14 @@ pub enum ProductVersion {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TypedVersionError {
     /// Either product would do.
-    #[error("name a Patroni version such as 4.1.6, or a PostgreSQL version such as 18 or 16.4")]
+    #[error("name a Patroni version such as {}, or a PostgreSQL version such as 18 or 16.4", PatroniVersion::newest())]
     Neither,
     /// Patroni's is asked for.
     #[error("this is not a Patroni version; write it like 4.0.6")]
     NotPatroni,
+    /// Only the first number of Patroni's is given. This is the newest known release that has it.
+    #[error("this is a major version of Patroni; name one of its releases, such as {0}")]
+    OnlyMajor(PatroniVersion),
     /// PostgreSQL's is asked for.
     #[error("this is not a version of PostgreSQL; write it like 16 or 16.4")]
     NotPostgres,
@@ -73,6 +76,10 @@ pub fn patroni(text: &str) -> Result<PatroniVersion, TypedVersionError> {
     let spelling = Spelling::of(text).ok_or(TypedVersionError::NotPatroni)?;
     if spelling.product == Some(Product::Postgres) {
         return Err(TypedVersionError::OfPostgres);
+    }
+    // The releases of one major decide differently, so none of them can stand for it.
+    if let Some(newest) = KNOWN_RELEASES.iter().rfind(|known| spelling.numbers == known.major.to_string()) {
+        return Err(TypedVersionError::OnlyMajor(*newest));
     }
     spelling.numbers.parse().map_err(|_| TypedVersionError::NotPatroni)
 }

@@ -59,6 +59,8 @@ pub enum UnknownKind {
     Conflict,
     /// It can be about the cluster, and no reader has used it.
     UnknownOutput,
+    /// A release of Patroni that patrolint does not know may decide otherwise.
+    UnknownRelease,
 }
 
 impl Unknown {

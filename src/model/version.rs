@@ -42,6 +42,16 @@ impl PatroniVersion {
         self.judged_as() < self
     }
 
+    /// Whether patrolint knows any release with the same first number.
+    pub(crate) fn has_known_major(self) -> bool {
+        KNOWN_RELEASES.iter().any(|known| known.major == self.major)
+    }
+
+    /// Whether patrolint knows any release with the same first two numbers.
+    pub(crate) fn has_known_series(self) -> bool {
+        KNOWN_RELEASES.iter().any(|known| (known.major, known.minor) == (self.major, self.minor))
+    }
+
     /// Whether a version number in a text can be that of a release which came out after patrolint.
     pub(crate) fn can_be_new(self) -> bool {
         let (newest, last) = (Self::newest(), self.judged_as());

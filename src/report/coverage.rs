@@ -38,7 +38,7 @@ pub(super) struct CoverageDocument<'a> {
 #[cfg_attr(feature = "internals", derive(schemars::JsonSchema))]
 struct GapDocument<'a> {
     input: String,
-    /// broken, limit_reached, cut_short, not_evaluated, no_answer, unexplained, not_checked, ongoing_incident, conflict or unknown_output.
+    /// broken, limit_reached, cut_short, not_evaluated, no_answer, unexplained, not_checked, ongoing_incident, conflict, unknown_output or unknown_release.
     kind: &'static str,
     reason: &'a str,
 }
@@ -81,6 +81,7 @@ fn title(gap: &Unknown) -> &'static str {
         UnknownKind::NoAnswer => "Not reached: ",
         UnknownKind::OngoingIncident => "Ongoing incident in ",
         UnknownKind::Conflict => "Conflict: ",
+        UnknownKind::UnknownRelease => "Not known: ",
         _ if gap.is_inconclusive() => "Left open by ",
         _ => "Not understood: ",
     }

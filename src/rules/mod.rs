@@ -7,12 +7,14 @@
 
 mod authoring;
 pub mod baseline;
+pub(crate) mod breaking_changes;
 mod built_in;
 pub mod causes;
 mod certainty;
 pub mod comparison;
 mod declarations;
 mod deployed_proxies;
+mod derived_clusters;
 pub mod example;
 pub mod expression;
 pub mod facts;
@@ -30,6 +32,7 @@ pub mod order;
 mod overridden;
 pub mod page;
 pub mod place;
+pub(crate) mod possible_bugs;
 mod probe_facts;
 pub mod proof;
 mod proxy_facts;
@@ -42,9 +45,9 @@ mod samples;
 mod secret_value;
 pub mod selection;
 pub mod settings;
-pub mod spot;
 pub mod suppression;
 mod unknown_values;
+mod workarounds;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
@@ -162,7 +165,16 @@ enum Selection {
 fn check_by(registry: &Registry, inputs: &[Input<'_>], selection: Selection) -> Vec<Verdict> {
     let outlines: Vec<_> = inputs.iter().map(|input| Outline::all(input.snapshot, input.given)).collect();
     let all: Vec<&Outline<'_>> = outlines.iter().flatten().collect();
-    let judge = |some| judge_together(registry.rules(), selection, some);
+    let judge = |some: &[&Outline<'_>]| {
+        let mut tallies = judge_together(registry.rules(), selection, some);
+        // A cluster that does not run yet has no guarantees to void.
+        if selection == Selection::All {
+            for (outline, tally) in some.iter().zip(&mut tallies) {
+                derived_clusters::judge(registry.rules(), outline, tally);
+            }
+        }
+        tallies
+    };
     let mut tallies = all.chunks(64 * TOGETHER).flat_map(|wave| match wave.len() < MANY {
         true => wave.chunks(TOGETHER).flat_map(judge).collect::<Vec<_>>(),
         false => wave.par_chunks(TOGETHER).flat_map_iter(judge).collect(),
@@ -485,6 +497,7 @@ fn find(
         );
         let found = fires(&values)?.then(|| {
             let labels = affected.iter().filter_map(|name| version_label(subject, name)).collect();
+            let values = extended(&values, [("workarounds", workarounds::help(rule, subject.scene).into())]);
             let mut found = write(&values, labels, Vec::new());
             let is_latent = page.latent && found.severity == Severity::Note;
             found.latent_in = is_latent.then_some(named);
@@ -593,6 +606,10 @@ fn releases(subject: &Subject<'_>, affected: &[String]) -> BTreeSet<crate::model
 }
 
 fn version_label(subject: &Subject<'_>, member: &str) -> Option<Label> {
+    // No line of a configuration file has the release.
+    if subject.scene.is_derived {
+        return None;
+    }
     let span = place::key(subject.scene, &["members/", member].concat(), &["version"])?;
     Some(Label { span, text: String::new() })
 }

@@ -111,6 +111,7 @@ pub fn doubt(coverage: &Coverage) -> &'static str {
     match coverage.gaps.iter().all(|gap| gap.kind == UnknownKind::NotChecked) {
         true => "not everything was checked",
         false if coverage.has(UnknownKind::OngoingIncident) => "the logs show an incident that has not ended",
+        false if coverage.has(UnknownKind::UnknownRelease) => "this version of Patroni is unknown to patrolint",
         false if coverage.has(UnknownKind::Conflict) => "the inputs contradict each other",
         false if coverage.gaps.iter().all(|gap| gap.kind == UnknownKind::NoAnswer) => {
             "part of the cluster did not respond"

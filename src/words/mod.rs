@@ -20,8 +20,11 @@ pub(crate) mod reason;
 pub(crate) mod refusal;
 pub(crate) mod scalar;
 pub mod simulation;
+pub(crate) mod sites;
 pub mod step;
+pub(crate) mod upgrade_effects;
 pub mod ways;
+pub(crate) mod workarounds;
 
 use std::borrow::Cow;
 

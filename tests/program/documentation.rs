@@ -7,6 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
+
 const OPENING_FENCE: &str = "```console\n";
 const CLOSING_FENCE: &str = "```\n";
 const PROMPT: &str = "$ patrolint ";
@@ -53,6 +55,20 @@ fn a_transcript_is_cut_only_if_it_says_so() {
     assert_eq!(current("…\n"), page("OK\n…\n"));
     assert_eq!(current("OK\n  Reason  one\n…\n"), page("OK\n  Reason  one\n          two\n…\n"));
     assert_eq!(current("1\n2\n3\n4\n5\n…\n"), page(PRINTED));
+}
+
+#[test]
+fn the_range_of_supported_releases_ends_with_the_newest_one() {
+    let (oldest, newest) = (KNOWN_RELEASES[0], PatroniVersion::newest());
+    let beginning = format!("Patroni {oldest} to ");
+    // The changelog and the findings describe single releases.
+    let is_manual = |path: &PathBuf| !path.ends_with("CHANGELOG.md") && !path.ends_with("patroni-findings.md");
+    for path in pages().into_iter().filter(is_manual) {
+        let page = fs::read_to_string(&path).expect("the page can be read");
+        for rest in page.split(&beginning).skip(1) {
+            assert!(rest.starts_with(&newest.to_string()), "{} should say {beginning}{newest}", path.display());
+        }
+    }
 }
 
 /// `packaging/test` checks the built packages, but it runs only before a release.

@@ -8,15 +8,13 @@ use crate::report::check::Report;
 use crate::report::document::{Cell, Document, Role};
 use crate::report::palette::Tone;
 use crate::report::terminal::Detail;
+use crate::rules::breaking_changes::FIRST_THAT_WORKS_WITH_4;
 use crate::rules::known_bugs::nearest_fix;
 use crate::rules::page::{Affects, Consequence, Page};
 use crate::words::phrase::counted;
 
 /// Of the bugs with one consequence, so many are shown with their titles. The others are shown by code.
 const MAX_TITLES: usize = 4;
-
-/// Older members do not understand the role names of 4.0.0 (Patroni's release notes of 4.0.0).
-const FIRST_THAT_WORKS_WITH_4: PatroniVersion = PatroniVersion::new(3, 1, 0);
 
 /// The known bugs of the releases that a cluster runs.
 #[derive(Default)]
