@@ -274,7 +274,7 @@ impl QuorumState {
     }
 
     /// What the next run starts from, after `run` has started from this state and the active nodes have caught up.
-    pub fn next_after(&self, run: &Resolution, behaviours: Behaviours) -> Self {
+    fn next_after(&self, run: &Resolution, behaviours: Behaviours) -> Self {
         let end = &run.end;
         let is_stricter = !self.sync.is_empty() && needs_catch_up((self.numsync, &self.sync), (end.numsync, &end.sync));
         let promised = int(end.voters.len()).saturating_sub(end.quorum);

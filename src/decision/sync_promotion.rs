@@ -41,7 +41,10 @@ impl BeforePromotion {
             true => Some(by_quorum),
             false => names.is_empty().then_some(minimum),
         };
-        let standby_names = value_of(view.behaviours, postgres_version, config.quorum_commit_mode, &names, num);
+        // Releases before 3.0.3 need the star to be named. Later ones also derive it, or the placeholder, from the number.
+        let star = ["*".to_owned()];
+        let awaited = if names.is_empty() && num.is_some_and(|num| 0 < num) { &star[..] } else { &names[..] };
+        let standby_names = value_of(view.behaviours, postgres_version, config.quorum_commit_mode, awaited, num);
         names.sort_unstable();
         let key = (!is_quorum).then(|| SyncKey {
             leader: view.name.to_owned(),

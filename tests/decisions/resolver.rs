@@ -71,7 +71,7 @@ proptest! {
         let mut now = state;
         for run in &settlement.runs {
             check_run(&now, run)?;
-            now = now.next_after(run, behaviours);
+            now = QuorumState { numsync_confirmed: caught_up(&run.end), ..run.end.clone() };
         }
         let again = settlement.end.resolve(behaviours);
         prop_assert_eq!(again.transitions == Ok(Vec::new()), settlement.is_settled, "{:?}", again);
@@ -143,7 +143,9 @@ fn check_run(before: &QuorumState, run: &Resolution) -> Result<(), TestCaseError
         prop_assert_eq!(state.check_invariants(), Ok(()), "{:?}: {:?}", transition, run);
         prop_assert!(is_safe(&state), "{:?}: {:?}", transition, run);
     }
-    prop_assert_eq!(&QuorumState { numsync_confirmed: run.end.numsync_confirmed, ..state }, &run.end);
+    // The leader observes these two between runs; no write sets them.
+    let QuorumState { numsync_confirmed, is_catching_up, .. } = run.end;
+    prop_assert_eq!(&QuorumState { numsync_confirmed, is_catching_up, ..state }, &run.end);
     Ok(())
 }
 

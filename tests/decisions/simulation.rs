@@ -10,9 +10,9 @@ mod search;
 
 use std::collections::BTreeMap;
 
-use patrolint::decision::simulation::journal::Happening;
+use patrolint::decision::simulation::journal::{Exposure, Happening};
 use patrolint::words::simulation::happening;
-use search::{Breach, Sequence};
+use search::{Breach, Sequence, Stall};
 use serde_json::{Value, json};
 
 const COURSES: &str = include_str!("../../fixtures/simulation/courses.jsonl");
@@ -43,6 +43,15 @@ fn one_member_holds_the_key_and_quorums_overlap() {
 }
 
 #[test]
+fn the_invariants_hold_in_every_cross_site_mode() {
+    let tally = search::with_sites(0..2000);
+    assert!(2000 <= tally.sequences && tally.invariants_hold(), "{tally}");
+    let of_older_releases = [Breach::Loses(Exposure::ShrunkQuorum), Breach::TwoPrimaries, Breach::Raises];
+    let mut unexpected = of_older_releases.into_iter().chain([Breach::Stalls(Stall::Other)]);
+    assert!(!unexpected.any(|breach| tally.breaches.contains_key(&breach)), "{tally}");
+}
+
+#[test]
 fn the_sequences_of_the_findings_end_as_described() {
     let page = std::fs::read_to_string("fixtures/simulation/findings.txt").expect("the sequences");
     let lines: Vec<_> = page.lines().filter_map(|line| line.split_once("  => ")).collect();
@@ -61,6 +70,30 @@ fn findings_6_and_7_are_fixed_in_4_1_6() {
     let fixed: Vec<usize> =
         (1..).zip(breaches).filter(|(_, breach)| breach.is_none()).map(|(number, _)| number).collect();
     assert_eq!(fixed, [6, 7]);
+}
+
+#[test]
+fn finding_2_is_fixed_in_5_0_0() {
+    let losses = |release: &str| {
+        let steps = "isolate pg3; wait 1000; crash pg2; wait 12000; lose pg1; mend pg3; wait 60000";
+        let sequence = |seed| Sequence::read(&format!("{release} 3 quorum strict; {seed}; {steps}"));
+        (0..50).filter(|seed| sequence(*seed).run(false).1.is_some()).count()
+    };
+    assert_ne!(losses("4.1.6"), 0);
+    assert_eq!(losses("5.0.0"), 0);
+}
+
+#[test]
+fn only_primary_race_backoff_puts_off_the_race() {
+    let seconds_without_leader = |cluster: &str| {
+        let mut simulation = script::Cluster::of(cluster).simulation(0);
+        ["lose pg1", "rest"].iter().for_each(|step| script::perform(&mut simulation, step));
+        let time = |what| simulation.journal.iter().find(|moment| moment.what == what).expect("it happens").at;
+        (time(Happening::Leader(Some("pg2".to_owned()))) - time(Happening::Leader(None))) / 1000
+    };
+    assert!(seconds_without_leader("5.0.0 2 off") <= 2);
+    assert!(seconds_without_leader("4.1.6 2 off backoff=25") <= 2);
+    assert!((10..=12).contains(&seconds_without_leader("5.0.0 2 off backoff=25")));
 }
 
 #[test]
@@ -131,6 +164,16 @@ fn traces_of_network_failures() {
         ("4.1.5 2 off", "stop-dcs; wait 25000; start-dcs"),
         ("4.1.5 2 on", "isolate pg1; wait 45000; mend pg1"),
         ("4.1.5 2 off failsafe", "lose-dcs pg1; wait 45000; cut pg1 pg2"),
+    ]));
+}
+
+#[test]
+fn traces_of_sites() {
+    insta::assert_snapshot!(traces(&[
+        ("5.0.0 3 on strict sites=a,b,a cross=remote_only", "stop pg2; rest; start pg2"),
+        ("5.0.0 3 on strict sites=a,b,a cross=remote_only", "site lose pg1"),
+        ("5.0.0 3 quorum sites=a,b,b", "switch-site b; rest; crash pg2"),
+        ("5.0.0 2 off backoff=25", "freeze-patroni pg1; wait 45000; thaw pg1"),
     ]));
 }
 

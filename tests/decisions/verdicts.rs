@@ -50,6 +50,10 @@ const UNSEEN: &[(&str, &str)] = &[
         "no recorded decision is about a loss of the DCS; tests/live/suites/findings.py restarts a primary during one",
     ),
     ("dcs-loss-cancels-actions in 4.1.6", "no recorded decision is about a loss of the DCS"),
+    ("quorum-is-kept-from-promotion in 4.1.6", "no recorded decision follows a promotion; the simulator's traces do"),
+    ("quorum-is-kept-from-promotion in 5.0.0", "no recorded decision follows a promotion"),
+    ("new-leader-wakes-members in 4.1.6", "it changes only times, which the simulator's traces show"),
+    ("new-leader-wakes-members in 5.0.0", "it changes only times"),
 ];
 
 /// An exception at the end of a log line, with its text.

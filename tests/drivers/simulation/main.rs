@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! cargo run --release --example simulation -- random COUNT [FIRST_SEED]   random sequences of 60 steps
+//! cargo run --release --example simulation -- sites COUNT [FIRST_SEED]    the same on Patroni 5 in two sites
 //! cargo run --release --example simulation -- exhaust DEPTH               all sequences of so many faults, on up to four nodes
 //! cargo run --release --example simulation -- run 'CLUSTER; SEED; STEP; …'  what a search has printed, with every log line
 //! cargo run --release --example simulation -- speed                       a traced failover of five nodes
@@ -34,6 +35,7 @@ fn main() -> ExitCode {
     };
     let is_good = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         ["random", ..] => report(search::random(number(2)..number(2) + number(1))),
+        ["sites", ..] => report(search::with_sites(number(2)..number(2) + number(1))),
         ["exhaust", _] => report(search::exhaust(number(1) as usize)),
         ["run", text] => run(text),
         ["speed"] => speed(),

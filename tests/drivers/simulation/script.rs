@@ -25,19 +25,25 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster at rest that pg1 leads: `RELEASES NODES MODE [count=N] [strict] [failsafe] [watchdog]`; releases are separated by
-    /// commas, and taken in turn.
+    /// A cluster at rest that pg1 leads: `RELEASES NODES MODE [count=N] [strict] [failsafe] [watchdog] [sites=SITES]
+    /// [cross=MODE] [backoff=SECONDS]`. Releases and sites are separated by commas, and taken in turn; `-` is no site.
     pub fn of(words: &str) -> Self {
         let [releases, nodes, mode, ref flags @ ..] = words.split(' ').collect::<Vec<_>>()[..] else {
             panic!("{words}")
         };
         let names: Vec<String> =
             (1..=nodes.parse().expect("a number")).map(|number: u8| format!("pg{number}")).collect();
-        let count: usize = flags.iter().find_map(|flag| flag.strip_prefix("count=")?.parse().ok()).unwrap_or(1);
-        let config = json!({
+        let option = |name: &str| flags.iter().find_map(|flag| flag.strip_prefix(name)?.strip_prefix('='));
+        let count: usize = option("count").map_or(1, |count| count.parse().expect("a number"));
+        let mut config = json!({
             "synchronous_mode": mode, "synchronous_node_count": count, "synchronous_mode_strict": flags.contains(&"strict"),
             "failsafe_mode": flags.contains(&"failsafe"), "postgresql": {"use_pg_rewind": true},
         });
+        for (flag, key) in [("cross", "synchronous_cross_site"), ("backoff", "primary_race_backoff")] {
+            if let Some(value) = option(flag) {
+                config[key] = json!(value);
+            }
+        }
         let urls: Map<_, _> =
             names.iter().map(|name| (name.clone(), json!(format!("http://{name}:8008/patroni")))).collect();
         let mut keys =
@@ -50,6 +56,13 @@ impl Cluster {
         for (name, release) in names.iter().zip(releases.split(',').cycle()) {
             let role = if name == "pg1" { "master" } else { "replica" };
             keys[format!("members/{name}")] = json!({"api_url": urls[name], "state": "running", "role": role, "version": release, "xlog_location": 9000, "timeline": 1});
+        }
+        let sites = names.iter().zip(option("sites").unwrap_or("-").split(',').cycle());
+        for (name, site) in sites.filter(|(_, site)| *site != "-") {
+            keys[format!("members/{name}")]["site"] = json!(site);
+            if name == "pg1" {
+                keys["status"]["current_site"] = json!(site);
+            }
         }
         let mut cluster = Self::of_keys(&keys);
         cluster.upkeep.values_mut().for_each(|upkeep| upkeep.requires_watchdog = flags.contains(&"watchdog"));
@@ -76,7 +89,7 @@ impl Cluster {
     }
 }
 
-/// Does what the words describe: `crash pg1`, `cut pg1 pg2`, `set pause: true`, `wait 500`.
+/// Does what the words describe: `crash pg1`, `cut pg1 pg2`, `site lose pg1`, `set pause: true`, `wait 500`.
 pub fn perform(simulation: &mut Simulation, words: &str) {
     let (verb, rest) = words.split_once(' ').unwrap_or((words, ""));
     let (name, value) = rest.split_once(' ').unwrap_or((rest, ""));
@@ -105,6 +118,14 @@ pub fn perform(simulation: &mut Simulation, words: &str) {
             simulation.index(value).or_else(|| simulation.add(value, simulation.index(name)));
             return;
         }
+        // The same on every node in the site of the named one.
+        "site" => {
+            let site = &simulation.nodes()[simulation.index(value).expect("a member")].site;
+            let nodes = simulation.nodes().iter().filter(|node| node.site == *site);
+            let steps: Vec<String> = nodes.map(|node| format!("{name} {}", node.name)).collect();
+            return steps.iter().for_each(|step| perform(simulation, step));
+        }
+        "switch-site" => Stimulus::Api(Kind::Switchover, Request { candidate: None, site: named(name), ..request() }),
         "stop-dcs" => Stimulus::StopDcs,
         "start-dcs" => Stimulus::StartDcs,
         "write" => Stimulus::Write(rest.parse().expect("bytes")),

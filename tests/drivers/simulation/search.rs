@@ -39,6 +39,15 @@ const FAULTS: [(&str, &str); 21] = [
     ("set synchronous_node_count: K", "set synchronous_node_count: K"),
 ];
 
+/// Further faults of clusters in the sites `a` and `b`.
+const SITE_FAULTS: [(&str, &str); 5] = [
+    ("site lose N", "site start N"),
+    ("site isolate N", "site mend N"),
+    ("switch-site a", "switch-site b"),
+    ("set synchronous_cross_site: local_only", "set synchronous_cross_site: remote_only"),
+    ("set synchronous_cross_site: prefer_local", "set synchronous_cross_site: balanced"),
+];
+
 /// What must not happen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Breach {
@@ -187,12 +196,12 @@ impl Sequence {
 
     /// Each sequence has a few kinds of faults, so that they meet often. A third of its steps are faults or repairs; the rest lets time
     /// pass, from milliseconds to half a minute.
-    fn random(clusters: &[Arc<Cluster>], seed: u64) -> Self {
+    fn random(clusters: &[Arc<Cluster>], faults: &[(&str, &str)], seed: u64) -> Self {
         let mut chance = Chance::new(!seed);
         let mut below = |count: usize| chance.between(0, count as i64 - 1) as usize;
         let cluster = Arc::clone(&clusters[below(clusters.len())]);
         let nodes: usize = cluster.words.split(' ').nth(1).and_then(|count| count.parse().ok()).expect("a number");
-        let kinds: Vec<(&str, &str)> = (0..2 + below(4)).map(|_| FAULTS[below(FAULTS.len())]).collect();
+        let kinds: Vec<(&str, &str)> = (0..2 + below(4)).map(|_| faults[below(faults.len())]).collect();
         let step = |_| {
             let (fault, repair) = kinds[below(kinds.len())];
             let words = match below(6) {
@@ -282,7 +291,7 @@ impl fmt::Display for Tally {
     }
 }
 
-/// One sequence for each seed, most of them on the newest release.
+/// One sequence for each seed on clusters without sites, most of them on 4.1.5.
 pub fn random(seeds: Range<u64>) -> Tally {
     let mut clusters = Vec::new();
     for releases in ["4.1.5", "4.1.5", "4.1.5", "4.1.5", "4.0.5", "3.3.11", "2.1.7", "3.3.11,4.1.5"] {
@@ -305,11 +314,37 @@ pub fn random(seeds: Range<u64>) -> Tally {
             }
         }
     }
-    let tally = |sequence: Sequence| Tally::of(sequence.run(false).1, || sequence);
-    seeds.into_par_iter().map(|seed| tally(Sequence::random(&clusters, seed))).reduce(Tally::default, Tally::and)
+    sample(&clusters, &FAULTS, seeds)
 }
 
-/// Every sequence of so many faults and repairs on the newest release, each at once, in the middle of what the one before sets off, or after it.
+/// One sequence for each seed on 5.0.0, in each mode of `synchronous_cross_site`, and on a mix with 4.1.6.
+///
+/// In strict mode each of the two sites has two members, so that a repaired cluster has an eligible standby in every mode.
+pub fn with_sites(seeds: Range<u64>) -> Tally {
+    let mut clusters = Vec::new();
+    for cross in ["any", "balanced", "local_only", "remote_only", "prefer_local", "prefer_remote"] {
+        for mode in ["on", "quorum"] {
+            for (nodes, flags) in [
+                ("5.0.0 3", "sites=a,a,b"),
+                ("5.0.0 3", "sites=a,b,- backoff=20"),
+                ("5.0.0 4", "sites=a,b strict"),
+                ("5.0.0 4", "sites=a,b count=2"),
+                ("5.0.0 5", "sites=a,b count=2 strict"),
+                ("5.0.0,5.0.0,4.1.6 3", "sites=a,b,-"),
+            ] {
+                clusters.push(Arc::new(Cluster::of(&format!("{nodes} {mode} {flags} cross={cross}"))));
+            }
+        }
+    }
+    sample(&clusters, &[&FAULTS[..], &SITE_FAULTS[..]].concat(), seeds)
+}
+
+fn sample(clusters: &[Arc<Cluster>], faults: &[(&str, &str)], seeds: Range<u64>) -> Tally {
+    let tally = |sequence: Sequence| Tally::of(sequence.run(false).1, || sequence);
+    seeds.into_par_iter().map(|seed| tally(Sequence::random(clusters, faults, seed))).reduce(Tally::default, Tally::and)
+}
+
+/// Every sequence of so many faults and repairs on 4.1.5, each at once, in the middle of what the one before sets off, or after it.
 pub fn exhaust(depth: usize) -> Tally {
     const KINDS: [&str; 9] = [
         "2 on",
