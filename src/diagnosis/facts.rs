@@ -20,6 +20,8 @@ pub struct Facts<'a> {
     pub world: Option<World>,
     /// The releases of members in answers within logs.
     releases: BTreeMap<String, PatroniVersion>,
+    /// The sites of members in such answers.
+    sites: BTreeMap<String, String>,
     /// The name of the cluster in such an answer.
     reported_scope: Option<String>,
     /// The release that the user gave.
@@ -49,8 +51,10 @@ impl<'a> Facts<'a> {
         }
         let stated = mentioned.first().copied().filter(|_| mentioned.len() == 1);
         let reported_scope = events.iter().find_map(|event| event.reported.as_ref()?.scope.clone());
+        let reports = events.iter().filter_map(|event| event.reported.as_ref());
+        let sites = reports.filter_map(|report| report.name.clone().zip(report.site.clone())).collect();
         let world = cluster.map(|cluster| World::collect(cluster, given));
-        Self { cluster, world, releases, reported_scope, given: given.patroni, stated }
+        Self { cluster, world, releases, sites, reported_scope, given: given.patroni, stated }
     }
 
     /// The release of a node; another member's, or one in words, where nothing shows its own.
@@ -91,9 +95,10 @@ impl<'a> Facts<'a> {
         i64::try_from(node.local.timeline?).ok()
     }
 
-    /// The site of a member in tables and answers.
+    /// The site of a member in tables and answers, also those within logs.
     pub fn site(&self, member: &str) -> Option<&str> {
-        self.world.as_ref()?.nodes.get(member)?.local.site.as_deref()
+        let of_world = || self.world.as_ref()?.nodes.get(member)?.local.site.as_deref();
+        of_world().or_else(|| self.sites.get(member).map(String::as_str))
     }
 
     /// The leader in tables and answers.

@@ -125,6 +125,10 @@ impl Incident {
     /// The REST API reports success as soon as another member has the leader key, which that member need not keep.
     fn succeeded(&mut self, attempt: &Attempt<'_>, body: &str) {
         let names: Vec<&str> = body.split('"').skip(1).step_by(2).collect();
+        // Without a table from before the request, the present leader is the successor and not the former leader.
+        if attempt.leader().is_none() {
+            self.leader.take_if(|leader| names.first() == Some(&leader.as_str()));
+        }
         let later = attempt.tried.later_leader.as_deref().filter(|_| attempt.lines.is_empty());
         let (outcome, winner) = match (names.as_slice(), later) {
             ([winner, _candidate], _) => (Outcome::Failed, *winner),

@@ -72,9 +72,10 @@ impl Diagnosis {
             self.material.files.get(line.place.file) == Some(file)
                 && (line.place.line..=line.place.line + MAX_LINES_BETWEEN).contains(table_line)
         };
-        let successes =
-            self.incidents.iter().filter(|it| it.outcome == Outcome::Accepted && it.http_status == Some(200));
-        successes.flat_map(|it| &it.evidence).any(|line| line.text.starts_with("Successfully ") && is_right_above(line))
+        let answered = self.incidents.iter().filter(|incident| incident.http_status == Some(200));
+        answered
+            .flat_map(|incident| &incident.evidence)
+            .any(|line| line.text.contains(" over to ") && is_right_above(line))
     }
 
     /// Adds an incident for each kind of failure and member; gives back the bound that is reached, in words.

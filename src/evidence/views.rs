@@ -302,8 +302,9 @@ fn cluster(source: SourceId, tree: &Node, text: &str, lag_rounding_bytes: i128) 
         keys.insert("failover".to_owned(), key(source, "{}".to_owned(), request(scheduled, &members)));
     }
     let unknown_roles = unknown_roles(tree);
-    // A role of a newer release can be that of the leader.
-    let settles_leader = !misses_keys(tree) && (leader.is_some() || unknown_roles.is_empty());
+    // The leader can have a role of a newer release, or be in a site that is left out.
+    let can_hide_leader = !unknown_roles.is_empty() || tree.get("omits_sites").is_some();
+    let settles_leader = !misses_keys(tree) && (leader.is_some() || !can_hide_leader);
     let complete = BTreeSet::from_iter(["members/"].into_iter().chain(settles_leader.then_some("leader")));
     let columns = unknown_columns(tree).map(|name| format!("the column {name}"));
     let unknown_parts = columns.chain(unknown_roles.iter().map(|name| format!("the role {name}"))).collect();

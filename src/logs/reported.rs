@@ -11,6 +11,8 @@ pub struct Reported {
     pub name: Option<String>,
     /// Its cluster.
     pub scope: Option<String>,
+    /// Its site, since 5.0.0.
+    pub site: Option<String>,
     /// Its release of Patroni.
     pub version: Option<String>,
     /// Whether it runs as a primary.
@@ -40,6 +42,7 @@ impl Reported {
         Some(Self {
             name: text("/patroni/name"),
             scope: text("/patroni/scope"),
+            site: text("/site"),
             version: text("/patroni/version"),
             is_primary: text("/role").is_some_and(|role| matches!(role.as_str(), "master" | "primary")),
             is_lasting_replica: times.is_some_and(|(started, replayed)| started < replayed),

@@ -24,7 +24,8 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     let rows = named_by_fields(tree);
     let damage = table_damage::of_site_filter(&rows, has_site_column, false);
     let members = Entry { key, value: rows, merged: false };
-    let entries = [members].into_iter().chain(unknown_columns).collect();
+    let omits_sites = damage.map(|_| patronictl_table::omits_sites(span.start));
+    let entries = [members].into_iter().chain(unknown_columns).chain(omits_sites).collect();
     let tree = Node { value: Value::Mapping(Mapping { entries }), span, style: Style::Plain };
     let content = Content::View(patronictl_table::view(ViewKind::List, Body { text, tree }));
     Some(Ok(match damage {

@@ -168,6 +168,11 @@ pub(super) fn unknown_columns(headings: impl Iterator<Item = Node>) -> Option<En
     Some(Entry { key, value, merged: false })
 }
 
+/// The entry that marks a list as the output of `list --site`, for a list that begins at this byte.
+pub(super) fn omits_sites(at: usize) -> Entry {
+    entry("omits_sites", node(Value::Bool(true), at..at), at..at)
+}
+
 fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
     let fields = fields(header);
     let key = header.position("Member").unwrap_or(0);
@@ -190,9 +195,10 @@ fn table(text: &str, from: usize, header: &Header, kind: ViewKind) -> Table {
         return Table { kind, tree: history(&rows), place, rows: count, damage: None };
     }
     let has_one_site = title.as_ref().is_some_and(|title| title.site.is_some());
-    let damage =
-        damage.or_else(|| table_damage::of_site_filter(&rows, header.position("Site").is_some(), has_one_site));
+    let site_filter = table_damage::of_site_filter(&rows, header.position("Site").is_some(), has_one_site);
+    let damage = damage.or(site_filter);
     let mut entries = vec![entry("members", rows, header.place.clone())];
+    entries.extend(site_filter.map(|_| omits_sites(header.place.start)));
     entries.extend(unknown_columns(header.columns.iter().map(|column| string(&column.name, column.place.clone()))));
     let start = title.as_ref().map_or(header.place.start, |title| title.place.start.min(header.place.start));
     entries.extend(title.into_iter().flat_map(Title::entries));
