@@ -4,6 +4,7 @@ As root, Patroni and PostgreSQL run as the user postgres. Patroni's releases are
 """
 import functools
 import grp
+import itertools
 import json
 import os
 import pathlib
@@ -172,7 +173,7 @@ class Lab(BaseCluster):
         if not mode:
             return '/sync is not empty yet' if standbys else None
         able = [node for node in running if node is not leader and not node.tags.get('nosync')]
-        able = chosen_by_site(config.get('synchronous_cross_site'), leader, able, count)
+        able = chosen_by_site(config, leader, able)
         voters = [node for node in able if not node.tags.get('nofailover')]
         wanted = len(voters) if mode == 'quorum' else min(count, len(able))
         is_steady = mode != 'quorum' or sync.get('quorum') == max(0, len(standbys) - count)
@@ -275,12 +276,16 @@ class Node(BaseMember):
         return {row.get('application_name') for row in rows if row.get('state') == 'streaming'}
 
 
-def chosen_by_site(cross_site: str | None, leader: Node, standbys: list[Node], count: int) -> list[Node]:
-    """The standbys that may be synchronous with this value of `synchronous_cross_site`, if `count` of them are wanted."""
+def chosen_by_site(config: dict, leader: Node, standbys: list[Node]) -> list[Node]:
+    """The standbys that `synchronous_cross_site` lets be synchronous in a cluster with at most two sites."""
     if not leader.site:
         return standbys
+    cross_site, count = config.get('synchronous_cross_site'), config.get('synchronous_node_count', 1)
     local = [node for node in standbys if node.site == leader.site]
     remote = [node for node in standbys if node.site not in (None, leader.site)]
+    if cross_site == 'balanced' and config['synchronous_mode'] != 'quorum':
+        in_turns = itertools.chain.from_iterable(itertools.zip_longest(remote, local))
+        return [node for node in in_turns if node][:count]
     first, fallback = {
         'local_only': (local, []), 'prefer_local': (local, remote),
         'remote_only': (remote, []), 'prefer_remote': (remote, local)}.get(cross_site, (standbys, []))
