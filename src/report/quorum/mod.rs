@@ -11,3 +11,4 @@ mod reasons;
 pub mod text;
 pub(crate) mod verdict;
 mod votes;
+mod workarounds;

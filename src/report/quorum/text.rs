@@ -52,6 +52,7 @@ pub fn document(report: &QuorumReport<'_>, detail: Detail) -> Document<'static> 
         }
         out.gap();
         out.fields("Switchover", &members::switchover(report, &seats));
+        super::workarounds::add(report.situation.world, &mut out);
         out.fields("Data loss", reasons::data_loss(report).as_slice());
         out.fields("Risk", &reasons::risks(report));
         advice::add_optional(report, is_healthy, detail, &mut out);
