@@ -78,7 +78,7 @@ def record(release, scenario, tables):
             'dcs': {key: value for key, value in keys.items() if value is not None}}
 
 
-def by_shown_site(record):
+def by_shown_site(record: dict) -> list[dict]:
     """The record, or two of them if all members are in one site. Only the title shows that site, and some forms have no title."""
     if not record['texts']['list'].startswith('+ Site: '):
         return [record]

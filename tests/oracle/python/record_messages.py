@@ -49,7 +49,7 @@ def alternatives(node):
     return [] if text is None else [text]
 
 
-def with_choices(node, choices):
+def with_choices(node: ast.AST, choices: dict[str, list[str]]) -> list[str]:
     """The texts of `TEXT.format(...)` with each value of the arguments that are one of a few texts."""
     if not (isinstance(node, ast.Call) and isinstance(node.func, ast.Attribute) and node.func.attr == 'format'):
         return []
@@ -60,7 +60,7 @@ def with_choices(node, choices):
     return texts
 
 
-def is_message(text):
+def is_message(text: str) -> bool:
     words = re.findall(r'(?<!\S)[^\s{}]*[A-Za-z]{2,}[^\s{}]*', text)
     return LEAST_WORDS <= len(words) and LEAST_LETTERS <= sum(map(len, words))
 
