@@ -241,7 +241,8 @@ impl Analysis {
         // An incident that is only guessed from the words has neither a time nor a request.
         let has_output = report.diagnosis.incidents.iter().any(|it| it.time.is_some() || it.is_requested());
         if snapshot.is_for_diagnosis && ticket.has_prose && !has_state && !has_output && !report.has_cause() {
-            let releases = given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
+            let releases =
+                given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
             report.possible_bugs = possible_bugs::find(self.registry().rules(), &ticket.described, &releases);
         }
         report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));

@@ -169,7 +169,9 @@ pub fn log_lines(behaviours: Behaviours, kind: Kind, request: &Request, outcome:
     };
     let mut lines = vec![(
         Level::Info,
-        format!("received {action} request with leader={leader} candidate={candidate}{site} scheduled_at={scheduled_at}"),
+        format!(
+            "received {action} request with leader={leader} candidate={candidate}{site} scheduled_at={scheduled_at}"
+        ),
     )];
     if matches!(outcome, ApiOutcome::Refuses { body, .. } if body == UNREADABLE_SCHEDULE) {
         let raised = match parse_time(scheduled_at) {

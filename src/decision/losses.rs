@@ -242,9 +242,10 @@ pub fn of_change(world: &World, candidate: Option<&str>, winners: &[String]) -> 
         _ if winners.iter().any(|winner| lacks_standby_by_site(&situation, winner)) => Gap::Stop,
         Some(leader) => Gap::Shutdown { leader, loop_wait_seconds, backoff_seconds },
         None if is_strict && world.nodes.values().filter(|node| node.local.running).count() == 1 => Gap::Stop,
-        None if is_dead => {
-            Gap::Failover { least_seconds: 0, seconds: situation.config.ttl_seconds + loop_wait_seconds + backoff_seconds }
-        }
+        None if is_dead => Gap::Failover {
+            least_seconds: 0,
+            seconds: situation.config.ttl_seconds + loop_wait_seconds + backoff_seconds,
+        },
         None => Gap::Promotion { loop_wait_seconds },
     };
     Some(Losses { commits, writes })

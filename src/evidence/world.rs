@@ -319,6 +319,17 @@ impl World {
         Some(&self.readings.get(&release).filter(|_| self.config_key == ConfigKey::Usable)?.config)
     }
 
+    /// The members of each site that one of them reports.
+    pub(crate) fn sites(&self) -> BTreeMap<&str, Vec<String>> {
+        let mut sites: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        for (name, node) in &self.nodes {
+            if let Some(site) = &node.local.site {
+                sites.entry(site).or_default().push(name.clone());
+            }
+        }
+        sites
+    }
+
     /// What patronictl reads.
     pub fn read_by_patronictl(&self) -> &Reading {
         &self.readings[&self.patronictl.0]

@@ -26,6 +26,7 @@ use crate::model::behaviour::Behaviours;
 use crate::model::cluster::{Cluster, MemberStatus, Raised, site_in};
 use crate::model::config::effective::Effective;
 use crate::model::config::global::{DEFAULT_LOOP_WAIT, DEFAULT_RETRY_TIMEOUT, DEFAULT_TTL, GlobalConfig};
+use crate::model::config::spot::Spot;
 use crate::model::postgresql::server::Server;
 use crate::model::postgresql::version::PostgresVersion;
 use crate::model::version::PatroniVersion;
@@ -39,7 +40,6 @@ use crate::rules::page::{Each, Need};
 use crate::rules::probe_facts::ProbeFacts;
 use crate::rules::proxy_facts::{self, DeployedProxy};
 use crate::rules::secret_value;
-use crate::model::config::spot::Spot;
 
 /// Findings quote a member's state many times. Patroni's own states have a few words.
 const MAX_STATE_BYTES: usize = 200;

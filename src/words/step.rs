@@ -94,7 +94,9 @@ fn clause(step: &Step<'_>, size: fn(i128) -> String) -> String {
             format!("{member} has the same WAL position and is in the requested site {requested}")
         }
         Step::RemoteSiteFirst { member, current, .. } => {
-            format!("{member} has the same WAL position and is outside the site {current}, which the leader is to leave")
+            format!(
+                "{member} has the same WAL position and is outside the site {current}, which the leader is to leave"
+            )
         }
         Step::CurrentSiteFirst { member, current, .. } => {
             format!("{member} has the same WAL position and is in the last leader's site {current}")

@@ -136,11 +136,7 @@ fn a_crash_costs_what_quorum_names() {
         assert_eq!(lacking, margins.names_of(outcome.may_lack_commit), "{folder:?}");
         if let Gap::Failover { seconds, .. } = writes {
             let config = world.read_by_leader().config();
-            assert_eq!(
-                Some(*seconds),
-                outcome.writes.seconds(config),
-                "{folder:?}"
-            );
+            assert_eq!(Some(*seconds), outcome.writes.seconds(config), "{folder:?}");
         }
         compared += 1;
     }

@@ -316,6 +316,7 @@ proptest! {
                 active: with(4),
                 sync_wanted,
                 leader_wanted: if taken_over { "other" } else { "leader" }.to_owned(),
+                is_catching_up: false,
             };
             let settlement = state.settle(Behaviours::of(PatroniVersion::newest()));
             let runs: Vec<_> = settlement

@@ -170,6 +170,15 @@ impl GlobalConfig {
         }
     }
 
+    /// For how many seconds, at least and at most, `primary_race_backoff` puts off a leader race without a named candidate once the
+    /// leader sends no more WAL. A replica always lets `loop_wait` pass, and may notice that only in the loop after the next.
+    ///
+    /// Source: patroni/ha.py, `Ha.process_unhealthy_cluster`, 5.0.0.
+    pub fn race_delay_seconds(&self) -> (i128, i128) {
+        let is_delayed = 0 < self.primary_race_backoff_seconds && !self.paused && !self.standby_cluster;
+        if is_delayed { (self.loop_wait_seconds, 2 * self.loop_wait_seconds) } else { (0, 0) }
+    }
+
     /// Whether synchronous mode is requested by this value and not in force because this is a standby cluster.
     pub fn ignores_synchronous_mode(&self, asked: &Value) -> bool {
         let is_asked = self.quorum_commit_mode || python::parse_bool(asked) == Some(true);

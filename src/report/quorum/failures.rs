@@ -101,7 +101,7 @@ pub fn result(report: &QuorumReport<'_>, margins: &Margins<'_>, failed: Nodes, a
             None => "outage: no replica is promoted".to_owned(),
         });
     }
-    let seconds = outcome.writes.seconds(config.ttl_seconds, config.loop_wait_seconds).unwrap_or(0);
+    let seconds = outcome.writes.seconds(config).unwrap_or(0);
     if !outcome.is_race {
         return match (outcome.writes, objection(report, margins, failed)) {
             (Writes::Stop, _) => Tone::Bad.of("outage: commits block until a standby is back"),

@@ -720,7 +720,7 @@ fn belongs_to_node(path: &Path) -> bool {
     let name = path.last().map_or("", String::as_str);
     let section = path.first().map_or("", String::as_str);
     matches!(name, "listen" | "connect_address" | "proxy_address" | "pod_ip" | "self_addr" | "bind_addr")
-        || matches!(section, "raft" | "citus" | "kubernetes")
+        || matches!(section, "raft" | "citus" | "kubernetes" | "site")
         || ["certfile", "keyfile", "cert", "key", "cafile", "cacert"].contains(&name)
 }
 
