@@ -35,6 +35,8 @@ pub(crate) enum ReleaseAnswer {
     WaitsForQuorum(Vec<String>),
     /// Commits wait for the standbys that are left.
     WaitsForOthers,
+    /// Commits wait for any standby that streams, whatever its tags.
+    WaitsForAny,
     WaitsForNobody,
     CommitsHang,
     /// `ttl`, `loop_wait` and `retry_timeout` in effect, in seconds.
@@ -138,6 +140,8 @@ fn commits(simulation: &Simulation) -> ReleaseAnswer {
     let config = simulation.config();
     if !simulation.serves() {
         ReleaseAnswer::CommitsHang
+    } else if simulation.accepts_any_standby() {
+        ReleaseAnswer::WaitsForAny
     } else if !config.synchronous_mode || standbys.is_empty() {
         ReleaseAnswer::WaitsForNobody
     } else if config.quorum_commit_mode {

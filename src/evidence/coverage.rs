@@ -88,6 +88,7 @@ impl Coverage {
             others.filter(|it| !(is_of_present && it.is_of_past() || failed.contains(&it.subject.to_string())));
         gaps.extend(others.cloned());
         let given = Given { patroni: snapshot.given_release, ..Given::default() };
+        gaps.extend(unknown_release::of_unknown_files(snapshot, given));
         for cluster in clusters() {
             gaps.extend(unknown_release::of_unknown_parts(snapshot, cluster, given));
             gaps.extend(premises.iter().flat_map(|premise| cluster.unknowns_about(premise, given)));

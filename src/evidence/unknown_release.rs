@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use crate::evidence::member_files::MemberFile;
 use crate::evidence::node::{Given, Node, Origin, Statement};
+use crate::evidence::node_configuration::NodeConfiguration;
 use crate::evidence::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
 use crate::model::config::home::{home, may_have_any_name};
 use crate::model::config::schema::{self, Document, Kind};
@@ -69,6 +70,23 @@ pub(crate) fn of_unknown_parts(snapshot: &Snapshot, cluster: &ClusterSnapshot, g
     }
     parts.extend(unknown_parts_of_members(cluster, release));
     gap(format!("Patroni {release} in cluster {}", cluster.name()), &parts, release.judged_as())
+}
+
+/// The same for the files of nodes whose cluster is not in the input. There, `bootstrap.dcs` stands for `/config`.
+pub(crate) fn of_unknown_files(snapshot: &Snapshot, given: Given) -> Option<Unknown> {
+    let (mut parts, mut releases) = (BTreeSet::new(), BTreeSet::new());
+    for file in &snapshot.configurations {
+        let node = NodeConfiguration::new(snapshot, file, given);
+        let is_open = node.cluster.is_none() && node.version.is_newer_than_known();
+        let Some(document) = file.document.as_ref().filter(|_| is_open) else { continue };
+        parts.extend(unknown_settings(document, Document::Local, node.version));
+        if let Some(dynamic) = document.at(&["bootstrap", "dcs"]) {
+            parts.extend(unknown_settings(dynamic, Document::Dynamic, node.version));
+        }
+        releases.insert(node.version);
+    }
+    let release = releases.last()?;
+    gap(format!("Patroni {release}"), &parts, release.judged_as())
 }
 
 /// The gap if a member reports a major release that patrolint does not know. The user's own statement lifts it.

@@ -393,10 +393,12 @@ pub fn remark(remark: &Remark) -> String {
             format!("This request would replace a {what}request that is pending in /failover.")
         }
         Remark::InFailsafe(failsafe) => format!("The leader key has expired, but {}.", in_failsafe(failsafe)),
-        Remark::MostReceived { winners, leader, by_priority } => {
-            let equal = match by_priority {
-                true => "the highest failover_priority",
-                false => "the first to take the leader key",
+        Remark::MostReceived { winners, leader, site, by_priority } => {
+            let equal = match (site, by_priority) {
+                (Some(site), true) => format!("the member in the site {site} with the highest failover_priority"),
+                (Some(site), false) => format!("a member in the site {site}"),
+                (None, true) => "the highest failover_priority".to_owned(),
+                (None, false) => "the first to take the leader key".to_owned(),
             };
             format!(
                 "{} is promoted, whichever has received more WAL when {leader} fails. In a tie, {equal} wins.",

@@ -10,6 +10,7 @@ use crate::decision::step::Step;
 use crate::decision::view::{View, nofailover};
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Limitation, MemberStatus};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::words::phrase::{agreeing, counted, listed, sentence};
 use crate::words::step::{self, NO_HEALTHY_MEMBER, explain};
 
@@ -221,7 +222,11 @@ pub(super) fn exclusion(view: &View<'_>, name: &str) -> String {
 fn not_synchronous(view: &View<'_>) -> String {
     let standbys: Vec<String> = view.cluster.sync.voters().map(str::to_owned).collect();
     let names = if standbys.is_empty() { "none".to_owned() } else { listed(&standbys) };
-    format!("is not a synchronous standby (/sync lists {names})")
+    let by_site = match view.config.synchronous_cross_site {
+        CrossSiteMode::Any => String::new(),
+        mode => format!(", and synchronous_cross_site is {}", mode.name()),
+    };
+    format!("is not a synchronous standby (/sync lists {names}{by_site})")
 }
 
 fn unfit(view: &View<'_>, name: &str, limitation: Limitation) -> String {

@@ -11,6 +11,7 @@ use crate::evidence::lag::Lag;
 use crate::evidence::node::Origin;
 use crate::model::behaviour::Behaviour;
 use crate::model::command::CommandTarget;
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::model::config::global::SupposedSetting;
 use crate::parse::tree::Node;
 use crate::words::inquiry::inquiry;
@@ -203,6 +204,9 @@ impl Words<'_> {
                 self.quoted_tag(name, "nosync"),
                 self.standbys()
             ),
+            BlockerKind::NoSyncStandby if let Some(site) = &self.refusal.site => {
+                format!("Synchronous mode was on, but the site {site} had no synchronous standby.{}", self.standbys())
+            }
             BlockerKind::NoSyncStandby => "Synchronous mode was on, but there was no synchronous standby.".to_owned(),
             BlockerKind::Quorum => self.quorum(),
             BlockerKind::KnownBug => self.bug(),
@@ -304,12 +308,16 @@ impl Words<'_> {
     fn standbys(&self) -> String {
         let cluster = self.refusal.world.read_by_leader().cluster().ok();
         let names: Vec<String> = cluster.iter().flat_map(|it| it.sync.voters()).map(str::to_owned).collect();
-        match names.as_slice() {
+        let listing = match names.as_slice() {
             // After a failure, /sync can name a standby that the table no longer lists.
             _ if self.refusal.world.leader().is_none() => String::new(),
             [] => " The cluster had none.".to_owned(),
             [only] => format!(" The synchronous standby was {only}."),
             _ => format!(" The synchronous standbys were {}.", listed(&names)),
+        };
+        match self.refusal.world.read_by_leader().config().synchronous_cross_site {
+            CrossSiteMode::Any => listing,
+            mode => format!("{listing} synchronous_cross_site was {}.", mode.name()),
         }
     }
 

@@ -27,6 +27,7 @@ pub(crate) fn answer(answer: &ReleaseAnswer) -> String {
         ReleaseAnswer::WaitsForAll(standbys) => format!("commits wait for {}", listed(standbys)),
         ReleaseAnswer::WaitsForQuorum(standbys) => format!("commits wait for a quorum of {}", listed(standbys)),
         ReleaseAnswer::WaitsForOthers => "another standby confirms commits".to_owned(),
+        ReleaseAnswer::WaitsForAny => "any standby that streams confirms commits, even one with nosync".to_owned(),
         ReleaseAnswer::WaitsForNobody => "commits wait for no standby".to_owned(),
         ReleaseAnswer::CommitsHang => "commits hang".to_owned(),
         ReleaseAnswer::Timing([ttl, loop_wait, retry_timeout]) => {

@@ -76,6 +76,8 @@ fn a_switchover_stays_in_the_leaders_site_unless_it_names_another() {
     assert_eq!(answer("predict switchover", &[&dump])["winners"], json!(["b"]));
     assert_eq!(answer("predict switchover --patroni-version 4.1.6", &[&dump])["winners"], json!(["c"]));
     assert_eq!(answer("predict switchover --site dc2", &[&dump])["winners"], json!(["c"]));
+    let crash = Vec::from_iter(patrolint(&["predict", "crash", "-v", &dump]).1.split_whitespace()).join(" ");
+    assert!(crash.contains("In a tie, a member in the site dc1 wins."), "{crash}");
     for refused in ["--site dc3", "--site dc2 --patroni-version 4.1.6"] {
         assert_eq!(answer(&format!("predict switchover {refused}"), &[&dump])["gate"], "ctl", "{refused}");
     }
@@ -89,6 +91,16 @@ fn a_switchover_to_a_site_counts_only_its_voters_toward_the_quorum() {
     let text = Vec::from_iter(stdout.split_whitespace()).join(" ");
     assert!(code == 1 && text.contains("counts only the 1 in the site dc2"), "{stdout}");
     assert!(text.contains("patronictl switchover demo --candidate c"), "{stdout}");
+}
+
+#[test]
+fn a_site_without_a_synchronous_standby_gets_one_from_another_mode() {
+    let config = json!({"synchronous_mode": true, "synchronous_cross_site": "local_only"});
+    let dump = dump_with_sites("mode", &config, &json!({"leader": "a", "quorum": 0, "sync_standby": "b"}));
+    let text =
+        Vec::from_iter(patrolint(&["predict", "switchover", "--site", "dc2", &dump]).1.split_whitespace()).join(" ");
+    assert!(text.contains("synchronous_cross_site is local_only"), "{text}");
+    assert!(text.contains("-s synchronous_cross_site=prefer_remote"), "{text}");
 }
 
 #[test]

@@ -143,6 +143,34 @@ fn sites_in_the_files_take_effect_with_the_upgrade() {
         plan.lines("release_changes/breaking_changes/name"),
         "site-before-upgrade\nstrict-mode-without-wildcard\n"
     );
+    assert!(!plan.to_string().contains("PTL343"), "the upgraded members have sites: {plan}");
+}
+
+#[test]
+fn a_standby_with_nosync_confirms_commits_only_before_5_0_0() {
+    let config = json!({"synchronous_mode": true, "synchronous_mode_strict": true});
+    let plan = run("star", "plan upgrade --to 5.0.0", &dump("4.1.6", &config, &json!({"tags": {"nosync": true}})), &[]);
+    assert!(plan.lines("release_changes/answers/before").contains("even one with nosync"), "{plan}");
+    assert!(plan.lines("release_changes/answers/after").contains("commits hang"), "{plan}");
+}
+
+#[test]
+fn an_unknown_key_in_the_files_of_an_unknown_release_is_not_green() {
+    let check = |name: &str, release: PatroniVersion, own: &str| {
+        let text = format!(
+            "scope: demo\nname: pg1\n{own}\netcd3: {{hosts: 192.0.2.9:2379}}\n\
+             restapi: {{listen: '192.0.2.1:8008', connect_address: '192.0.2.1:8008'}}\n\
+             postgresql:\n  listen: 192.0.2.1:5432\n  connect_address: 192.0.2.1:5432\n  data_dir: /data\n  \
+             authentication: {{superuser: {{username: postgres}}, replication: {{username: replicator}}}}\n"
+        );
+        let pin = format!("patroni=={release}\n");
+        let files = [("patroni.yml", text.as_str()), ("requirements.txt", pin.as_str())];
+        answer(program(&["check"]).arg(folder("releases", name, &files)))
+    };
+    let open = check("pinned", next_major(), "zone: a\nbootstrap: {dcs: {failover_policy: near}}").exits(3);
+    assert!(open.lines("coverage/gaps/reason").contains("the setting failover_policy and the setting zone"), "{open}");
+    check("pinned", next_major(), "").exits(0);
+    check("pinned", PatroniVersion::newest(), "zone: a").exits(0);
 }
 
 #[test]

@@ -52,7 +52,9 @@ pub enum Remark {
         winners: Vec<String>,
         /// The leader.
         leader: String,
-        /// Of equal ones those with the highest `failover_priority` win, and not all have the same.
+        /// Of equal ones, those in this site win, and not all are there.
+        site: Option<String>,
+        /// Of the rest, those with the highest `failover_priority` win, and not all have the same.
         by_priority: bool,
     },
     /// Patroni starts PostgreSQL on these members; they race if it runs in time.
@@ -112,11 +114,16 @@ fn most_received(world: &World, question: &Question, evaluation: &Evaluation) ->
     let leader = motion::primary(world).filter(|_| question.is_sudden())?;
     let winners = &evaluation.winners;
     let is_moving = motion::advancing(world).any(|(name, _)| winners.iter().any(|winner| winner == name));
-    let priorities = winners.iter().filter_map(|name| Some(world.nodes.get(name)?.local.tags.failover_priority()));
-    let priorities: BTreeSet<i128> = priorities.collect();
+    let nodes = || winners.iter().filter_map(|name| world.nodes.get(name));
+    let current_site = world.read_by_leader().cluster().ok()?.current_site.as_ref();
+    let is_at_home = |node: &&WorldNode| current_site.is_some() && node.local.site.as_ref() == current_site;
+    let site = current_site.filter(|_| nodes().any(|it| is_at_home(&it)) && !nodes().all(|it| is_at_home(&it)));
+    let preferred = nodes().filter(|node| site.is_none() || is_at_home(node));
+    let priorities: BTreeSet<i128> = preferred.map(|node| node.local.tags.failover_priority()).collect();
     (1 < winners.len() && is_moving).then(|| Remark::MostReceived {
         winners: winners.clone(),
         leader,
+        site: site.cloned(),
         by_priority: 1 < priorities.len(),
     })
 }

@@ -17,6 +17,7 @@ use crate::decision::prediction::workaround::{AffectedCluster, Workaround, Worka
 use crate::evidence::world::World;
 use crate::model::behaviour::Behaviour;
 use crate::model::cluster::{Restriction, SyncKey, SyncState};
+use crate::model::config::cross_site::CrossSiteMode;
 use crate::model::config::global::SupposedSetting;
 use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
 
@@ -192,6 +193,7 @@ impl Search<'_> {
             one(self.name_leader()),
             self.other_requests(),
             one(self.node_count().or_else(|| self.place_for_candidate())),
+            one(self.other_sites()),
             self.restricted(Restriction::NoFailover),
             self.restricted(Restriction::NoSync),
         ]
@@ -272,6 +274,18 @@ impl Search<'_> {
         let count = sync.voters().count() as i128;
         (lacks_votes && self.world.leader().is_some() && 0 < count)
             .then_some(Measure::Set(SupposedSetting::SynchronousNodeCount(count)))
+    }
+
+    /// The mode of `synchronous_cross_site` that makes a standby in the site of the request synchronous.
+    fn other_sites(&self) -> Option<Measure> {
+        let Question::Change { request, .. } = self.question else { return None };
+        let site_of = |name: &str| self.world.nodes.get(name)?.local.site.as_deref();
+        let wanted = request.site().or_else(|| site_of(request.candidate()?))?;
+        let is_local = wanted == site_of(self.world.leader()?)?;
+        let mode = if is_local { CrossSiteMode::PreferLocal } else { CrossSiteMode::PreferRemote };
+        let config = self.world.read_by_leader().config();
+        (config.synchronous_mode && config.synchronous_cross_site != mode)
+            .then_some(Measure::Set(SupposedSetting::CrossSite(mode)))
     }
 
     /// With more synchronous standbys, an asynchronous candidate becomes one of them.

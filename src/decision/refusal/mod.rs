@@ -53,6 +53,8 @@ pub struct Refusal {
     pub ways: Vec<Way>,
     /// Whether ending the pause helps with the likeliest facts. It is among the ways only if it helps with all.
     pub may_resume: bool,
+    /// The site that the request names.
+    pub site: Option<String>,
     /// The likeliest facts, for the details of a report.
     pub world: World,
     /// Whether the input shows the dynamic configuration.
@@ -211,8 +213,13 @@ impl Refusal {
         }
         let resume = Measure::Set(SupposedSetting::Pause(false));
         let may_resume = ways::advisable(world, &questions[likeliest.question], resume).is_some();
+        let site = match &questions[likeliest.question] {
+            Question::Change { request, .. } => request.site().map(str::to_owned),
+            Question::Crash { .. } | Question::Event { .. } => None,
+        };
         Some(Self {
             may_resume,
+            site,
             gate,
             causes,
             candidates,

@@ -346,6 +346,11 @@ impl Simulation {
         }
     }
 
+    /// Whether the leader has `*` in `synchronous_standby_names`.
+    pub(crate) fn accepts_any_standby(&self) -> bool {
+        self.leader().is_some_and(|leader| self.nodes[leader].standby_names.1.has_star)
+    }
+
     /// The timeline on which the WAL of a node ends.
     pub(crate) fn timeline_of(&self, node: &Node) -> i128 {
         self.wal.timeline(node.position)

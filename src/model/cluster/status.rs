@@ -9,6 +9,7 @@ use crate::parse::tree::{Mapping, Node, Value};
 ///
 /// Source: patroni/ha.py, `_MemberStatus`, 4.1.5.
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "nearly every member is reachable, so a box would save nothing")]
 pub enum MemberStatus {
     /// No answer, or one that Patroni cannot use: counts as unreachable.
     Unreachable(Silence),

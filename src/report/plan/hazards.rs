@@ -6,9 +6,11 @@ use crate::decision::plan::Plan;
 use crate::decision::plan::action::Verb;
 use crate::decision::plan::estimates::TimeAway;
 use crate::decision::plan::step::Step;
+use crate::evidence::member_files::MemberFile;
 use crate::evidence::node::Given;
 use crate::evidence::wal_retention::WalRetention;
 use crate::evidence::{ClusterSnapshot, Snapshot};
+use crate::model::behaviour::{Behaviour, Behaviours};
 use crate::model::guarantee::Guarantee;
 use crate::model::problem::{Problem, VoidedGuarantee};
 use crate::model::severity::Severity;
@@ -69,6 +71,10 @@ pub fn of(
         let release =
             (action.verb == Verb::UpgradePatroni).then(|| format!("{}.release={}", action.subject, action.value));
         if release.and_then(|fact| fact.parse().ok()).is_some_and(|fact| upgraded.assume(0, &fact).is_ok()) {
+            let mut files = MemberFile::all(snapshot, &snapshot.clusters[0], given);
+            let has_sites = action.value.parse().is_ok_and(|release| Behaviours::of(release).has(Behaviour::Sites));
+            files.retain(|file| has_sites && file.member == Some(&action.subject));
+            upgraded.clusters[0] = upgraded.clusters[0].with_configured_sites(&files);
             for finding in judge(&upgraded).into_iter().filter(counts) {
                 if !known.contains(&finding.code) {
                     known.push(finding.code.clone());
