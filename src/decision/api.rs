@@ -81,16 +81,15 @@ impl Request {
         }
     }
 
-    /// The request as a REST API with `behaviours` reads it.
-    pub fn read_by(mut self, behaviours: Behaviours) -> Self {
-        self.site.take_if(|_| !behaviours.has(Behaviour::Sites));
-        self
-    }
-
     /// Whether the JSON object has no key at all.
     pub fn is_empty(&self) -> bool {
         self.leader.is_none() && self.candidate.is_none() && self.site.is_none() && self.scheduled_at.is_none()
     }
+}
+
+/// The request as a REST API with `behaviours` reads it.
+pub fn as_read(request: &Request, behaviours: Behaviours) -> Request {
+    Request { site: request.site.clone().filter(|_| behaviours.has(Behaviour::Sites)), ..request.clone() }
 }
 
 /// What the REST API does.

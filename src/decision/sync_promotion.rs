@@ -31,9 +31,9 @@ impl BeforePromotion {
         let listed: CaseInsensitiveSet = sync.leader().into_iter().chain(sync.voters()).collect();
         let others = listed.difference(&[view.name].into_iter().collect());
         let mut names: Vec<String> = others.iter().filter(|_| is_quorum || keeps_standbys).map(str::to_owned).collect();
-        if !has_multiple_sync {
-            // The former leader comes first.
-            names.truncate(1);
+        if !has_multiple_sync && 1 < names.len() {
+            let former_leader = sync.leader().filter(|name| others.contains(name)).map(str::to_owned);
+            names = vec![former_leader.unwrap_or_else(|| names.swap_remove(0))];
         }
         let by_quorum = (names.len() as i128).saturating_sub(sync.quorum);
         let num = match is_quorum && !sync.is_empty() {

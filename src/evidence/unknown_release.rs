@@ -72,12 +72,12 @@ pub(crate) fn of_unknown_parts(snapshot: &Snapshot, cluster: &ClusterSnapshot, g
     gap(format!("Patroni {release} in cluster {}", cluster.name()), &parts, release.judged_as())
 }
 
-/// The same for the files of nodes whose cluster is not in the input. There, `bootstrap.dcs` stands for `/config`.
+/// The same for the files of nodes whose cluster has no state in the input. There, `bootstrap.dcs` stands for `/config`.
 pub(crate) fn of_unknown_files(snapshot: &Snapshot, given: Given) -> Option<Unknown> {
     let (mut parts, mut releases) = (BTreeSet::new(), BTreeSet::new());
     for file in &snapshot.configurations {
         let node = NodeConfiguration::new(snapshot, file, given);
-        let is_open = node.cluster.is_none() && node.version.is_newer_than_known();
+        let is_open = node.cluster.is_none_or(|it| it.member_names().is_empty()) && node.version.is_newer_than_known();
         let Some(document) = file.document.as_ref().filter(|_| is_open) else { continue };
         parts.extend(unknown_settings(document, Document::Local, node.version));
         if let Some(dynamic) = document.at(&["bootstrap", "dcs"]) {

@@ -15,7 +15,7 @@ pub(crate) struct SiteDocument<'a> {
     dcs_servers: usize,
     /// What happens if the site is lost together with these servers.
     #[cfg_attr(feature = "internals", schemars(extend("enum" = (<SiteLossEffect as strum::VariantNames>::VARIANTS))))]
-    if_lost: &'static str,
+    if_lost: &'a str,
     /// The members that can be promoted then.
     winners: &'a [String],
     summary: String,
@@ -27,7 +27,7 @@ pub(crate) fn json(all: &SiteLosses) -> Vec<SiteDocument<'_>> {
         name: &loss.site.name,
         members: &loss.site.members,
         dcs_servers: loss.dcs_servers,
-        if_lost: (&loss.effect).into(),
+        if_lost: loss.effect.as_ref(),
         winners: match &loss.effect {
             SiteLossEffect::Failover { winners, .. } | SiteLossEffect::FailoverThenCommitsHang(winners) => winners,
             _ => &[],

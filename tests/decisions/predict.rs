@@ -56,10 +56,13 @@ fn captures() -> Vec<PathBuf> {
 fn dump_with_sites(name: &str, config: &Value, sync: &Value) -> String {
     let member = |name: &str, site: &str, priority: u32| {
         let role = if name == "a" { "primary" } else { "replica" };
-        let key = json!({
+        let mut key = json!({
             "api_url": format!("http://{name}:8008/patroni"), "state": "running", "role": role, "version": "5.0.0",
             "site": site, "xlog_location": 500, "timeline": 1, "tags": {"failover_priority": priority},
         });
+        if role == "replica" {
+            key["replication_state"] = json!("streaming");
+        }
         format!("/service/demo/members/{name}\n{key}\n")
     };
     let members = [member("a", "dc1", 1), member("b", "dc1", 1), member("c", "dc2", 9)].concat();

@@ -327,15 +327,15 @@ fn manifests_in_other_folders_hide_no_neighbour_of_a_pod() {
 fn a_page_that_compares_each_node_with_all_stops_and_keeps_what_it_has_found() {
     let check = |count: usize| {
         let node = |index: usize| {
-            let citus = format!("citus: {{group: 1, database: {}}}", if index == 0 { "other" } else { "app" });
-            (format!("{index:03}.yml"), format!("scope: demo\nname: pg{index}\netcd3: {{host: a}}\n{citus}\n"))
+            let kubernetes = format!("kubernetes: {{use_endpoints: {}}}", index == 1);
+            (format!("{index:03}.yml"), format!("scope: demo\nname: pg{index}\n{kubernetes}\n"))
         };
         let files: Vec<(String, String)> = (0..count).map(node).collect();
         let files: Vec<(&str, &str)> = files.iter().map(|(name, text)| (name.as_str(), text.as_str())).collect();
-        run(&["check", "--format", "json"], &folder("bounds", &format!("citus-{count}"), &files)).1
+        run(&["check", "--format", "json"], &folder("bounds", &format!("endpoints-{count}"), &files)).1
     };
     let (of_few, of_many) = (check(120), check(400));
-    let (found, stopped) = ("citus.database is other, but other nodes of demo use app", "(the later ones left out)");
+    let (found, stopped) = ("pg0 does not set use_endpoints to true as other nodes do", "(the later ones left out)");
     assert!(of_few.contains(found) && !of_few.contains(stopped), "{of_few}");
     assert!(of_many.contains(found) && of_many.contains(stopped), "{of_many}");
 }

@@ -22,7 +22,7 @@ fn captures() -> Vec<PathBuf> {
     let mut captures: Vec<PathBuf> =
         fs::read_dir(directory).expect("fixtures are there").map(|entry| entry.expect("readable").path()).collect();
     captures.sort();
-    assert_eq!(captures.len(), 28);
+    assert_eq!(captures.len(), 29);
     captures
 }
 
@@ -140,7 +140,7 @@ fn every_capture_is_read_whole() {
         assert_eq!(configured, nodes, "{path:?}");
         assert!(snapshot.configurations.iter().all(|configuration| configuration.error.is_none()));
         let taken_at = cluster.taken_at.expect("capture.json tells it");
-        assert!((1_795_000_000.0..1_796_000_000.0).contains(&taken_at), "{taken_at}");
+        assert!((1_795_000_000.0..1_800_000_000.0).contains(&taken_at), "{taken_at}");
     }
 }
 

@@ -125,7 +125,7 @@ fn a_restore_shows_its_time_as_typed_and_in_utc() {
     ] {
         let plan = site.run("typed-time", &["plan", "restore", "--to", typed]).exits(0);
         assert_eq!(plan["rebuild"]["work"]["restore"]["target"]["time"], (MIDNIGHT + 11 * 3600) * 1_000_000 + 1);
-        assert!(plan.lines("goal").ends_with(&format!("to {typed} ({utc} UTC)")), "{}", plan.lines("goal"));
+        assert!(plan.lines("goal").ends_with(&format!("to {typed} ({utc} UTC)\n")), "{}", plan.lines("goal"));
     }
 }
 
@@ -153,7 +153,7 @@ fn the_version_of_an_upgrade_says_whose_it_is() {
     ] {
         assert!(plan(version).lines("goal").contains(goal), "{version}: {}", plan(version).lines("goal"));
     }
-    assert!(plan("15").exits(1).lines("blockers/message").contains("already runs PostgreSQL 15"));
+    assert!(plan("15").exits(1).lines("obstacle").contains("already runs PostgreSQL 15"));
     for (option, version) in [("--patroni-version", "18.1"), ("--postgres-version", "v4.1.6")] {
         let run = finish(&mut program(&["status", option, version, "fixtures/status/healthy"])).exits(2);
         assert!(run.stderr.contains(", not of "), "{}", run.stderr);

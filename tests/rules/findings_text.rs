@@ -75,7 +75,7 @@ fn notes_are_shown_in_full_on_request() {
 
 #[test]
 fn a_check_that_runs_no_rule_is_not_ok() {
-    let found = text(&["check", "--select", "PTL405", "fixtures/repositories/vendors/autobase"]);
+    let found = text(&["check", "--select", "PTL413", "fixtures/repositories/vendors/autobase"]);
     assert!(found.starts_with("SKIPPED  Nothing was checked"), "{found}");
 }
 

@@ -1,6 +1,6 @@
 //! One world, all gates: what happens if the facts are exactly these.
 
-use crate::decision::api::{ApiOutcome, Kind, Polled, Request, poll_failover_result, polled_seconds};
+use crate::decision::api::{ApiOutcome, Kind, Polled, Request, as_read, poll_failover_result, polled_seconds};
 use crate::decision::ctl::{self, CtlOutcome};
 use crate::decision::leader::LeaderOutcome;
 use crate::decision::prediction::crash::{evaluate_crash, race_of_nodes};
@@ -36,7 +36,7 @@ fn evaluate_change(world: &World, kind: Kind, request: &Request, via: Via) -> Ev
     gates.push(api_report);
     let reading = api_node.and_then(|name| world.nodes.get(&name)).map(|node| world.read_by(node));
     let served_by = reading.filter(|_| via != Via::Dcs && !falls_back);
-    let request = served_by.map_or_else(|| request.clone(), |api| request.clone().read_by(api.behaviours()));
+    let request = served_by.map_or_else(|| request.clone(), |api| as_read(&request, api.behaviours()));
     let key = request.key(world.now);
     let due = key.scheduled_at.as_ref().and_then(ScheduledAt::seconds).unwrap_or(world.now);
     let now = world.now.max(due);

@@ -46,7 +46,7 @@ pub struct SiteLoss {
 }
 
 /// What clients notice of the loss of a site.
-#[derive(Clone, Debug, PartialEq, Eq, strum::IntoStaticStr, strum::VariantNames)]
+#[derive(Clone, Debug, PartialEq, Eq, strum::AsRefStr, strum::VariantNames)]
 #[strum(serialize_all = "snake_case")]
 pub enum SiteLossEffect {
     /// The input lacks a fact that decides it.

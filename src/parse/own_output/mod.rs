@@ -16,7 +16,7 @@ const SCRIPT_MARK: &str = "# Written by patrolint plan. Checksum: ";
 /// How a certain line begins in each output that comes with the program. The first line has the index 0.
 const REFERENCE_MARKS: [(usize, &str); 8] = [
     (0, "-- Facts about one PostgreSQL server for patrolint"),
-    (2, "This page lists every key that Patroni "),
+    (2, "This page lists every key that "),
     (2, ".TH patrolint"),
     // The completions for Bash, Zsh, fish, Elvish and PowerShell
     (0, "_patrolint() {"),

@@ -92,7 +92,7 @@ pub fn api(
         out.text_field("exception", &raised.to_string());
     }
     if accepted && !is_own_body {
-        out.text_field("failover_key", &written_key(&request.clone().read_by(scenario.behaviours), scenario.now));
+        out.text_field("failover_key", &written_key(&api::as_read(request, scenario.behaviours), scenario.now));
     }
     if !is_own_body {
         out.field("logs", |out| logs(&api::log_lines(scenario.behaviours, kind, request, &decision.outcome), out));

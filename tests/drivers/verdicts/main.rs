@@ -126,7 +126,7 @@ fn write_parts(scenario: &Scenario<'_>, parts: &[&str], out: &mut Json) {
     let overwrites = scenario.line.get("overwrite").is_some_and(|flag| patrolint::parse::python::truthy(&flag.value));
     let failover = match &scenario.action {
         Some((_, request)) if overwrites || !is_pending => {
-            Some(gates::written_key(&request.clone().read_by(scenario.behaviours), scenario.now))
+            Some(gates::written_key(&patrolint::decision::api::as_read(request, scenario.behaviours), scenario.now))
         }
         _ => pending,
     };

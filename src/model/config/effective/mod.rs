@@ -24,6 +24,7 @@ use crate::parse::tree::{Mapping, Node, Value};
 pub use crate::model::config::effective::environment::{Environment, Variable};
 pub use crate::model::config::effective::merge::COPIED;
 pub use crate::model::config::effective::parameters::{CONTROLLED, Check, Controlled, Judged};
+#[cfg(feature = "internals")]
 pub use crate::model::config::effective::roles::with_role;
 pub use crate::model::config::effective::section::{Content, Layer, Origin, Section, Setting};
 

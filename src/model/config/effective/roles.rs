@@ -47,6 +47,7 @@ impl Effective {
 }
 
 /// A merged configuration with the settings of a role in the place of the general ones, for comparing with Patroni.
+#[cfg(feature = "internals")]
 pub fn with_role(merged: &Section, role: ServerRole, behaviours: Behaviours) -> Section {
     let mut settings = merged.clone();
     if behaviours.has(Behaviour::RoleSettings) {
