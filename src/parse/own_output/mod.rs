@@ -14,9 +14,10 @@ pub const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and pr
 const SCRIPT_MARK: &str = "# Written by patrolint plan. Checksum: ";
 
 /// How a certain line begins in each output that comes with the program. The first line has the index 0.
-const REFERENCE_MARKS: [(usize, &str); 8] = [
+const REFERENCE_MARKS: [(usize, &str); 9] = [
     (0, "-- Facts about one PostgreSQL server for patrolint"),
-    (2, "This page lists every key that "),
+    (2, "This page lists every key that any supported version of Patroni reads."),
+    (2, "This page lists every key that Patroni 2.0.0 to "),
     (2, ".TH patrolint"),
     // The completions for Bash, Zsh, fish, Elvish and PowerShell
     (0, "_patrolint() {"),
