@@ -34,8 +34,17 @@ jobs:
       - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run
       # The cache is saved without root.
       - run: sudo chown -R "$USER" target ~/.cargo
-  long:
+  rounds:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    outputs:
+      jobs: ${{ steps.list.outputs.jobs }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "jobs=$(tests/run --long --jobs)" >> "$GITHUB_OUTPUT"
+  long:
+    needs: rounds
     runs-on: ubuntu-24.04
     # The rounds run as root and install Debian's packages.
     container:
@@ -45,19 +54,9 @@ jobs:
     timeout-minutes: 240
     strategy:
       fail-fast: false
-      # The second list has all rounds. One runner has too little disk space for all builds.
+      # One runner has too little disk space for all builds.
       matrix:
-        rounds: >-
-          ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' || '[
-            "nightly",
-            "features stores clusters",
-            "healthy changes operators",
-            "laws release",
-            "api deny sites",
-            "packaging bounds",
-            "fuzz",
-            "mutants"
-          ]') }}
+        rounds: ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' || needs.rounds.outputs.jobs) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -80,8 +79,8 @@ jobs:
             target/oracle
             target/live
             target/*/build
-          key: long-${{ strategy.job-index }}-${{ hashFiles('Cargo.lock', 'tests/long') }}
-          restore-keys: long-${{ strategy.job-index }}-
+          key: long-${{ matrix.rounds }}-${{ hashFiles('Cargo.lock', 'tests/long') }}
+          restore-keys: long-${{ matrix.rounds }}-
       - run: tests/run --long ${{ matrix.rounds }}
   advisories:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
