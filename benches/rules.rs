@@ -5,7 +5,7 @@
 use std::hint::black_box;
 use std::time::Instant;
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::{File, Options};
 
 #[global_allocator]
@@ -23,7 +23,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let files = File::read(&[path.to_owned()])?;
         let (mut first, mut later, mut rules) = (Vec::new(), Vec::new(), 0);
         for _ in 0..ROUNDS {
-            let analysis = Analysis::of(files.clone(), Options::default())?;
+            let analysis = loading::load(files.clone(), Options::default())?;
             // Conditions are compiled for the first check, and kept.
             let [one, _, three] = [(); 3].map(|()| {
                 let start = Instant::now();
@@ -32,7 +32,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             });
             first.push(one);
             later.push(three);
-            rules = analysis.rules().len();
+            rules = analysis.registry().rules().len();
         }
         let (first, later) = (median(first), median(later));
         println!("{what:<46} {rules:>5} {first:>10.2} {later:>10.2} {:>22.2}", later * 300.0 / rules as f64);

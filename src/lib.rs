@@ -112,7 +112,9 @@ pub use crate::model::postgresql::version::{PostgresVersion, PostgresVersionErro
 pub use crate::model::severity::Severity;
 pub use crate::model::version::{PatroniVersion, VersionError};
 pub use crate::report::catalogue::CatalogueEntry;
-pub use crate::report::format::{Format, FormatError, UnknownFormat};
+pub use crate::report::format_names::Format;
+pub use crate::report::format_names::FormatError;
+pub use crate::report::format_names::UnknownFormat;
 pub use crate::report::terminal::{Detail, Look};
 pub use crate::survey::Survey;
 

@@ -1,5 +1,9 @@
 //! All answers on one input in one report.
 
+use crate::analysis::diagnose::take_diagnosis;
+use crate::analysis::loading;
+use crate::analysis::selection::covered;
+use crate::analysis::status::status_of;
 use crate::analysis::{Analysis, AnalysisError, File, Options};
 use crate::api;
 use crate::decision::api::{Kind, Request};
@@ -36,8 +40,8 @@ impl Survey {
     /// Those of [`Analysis::of`](crate::Analysis::of), unless the files show an incident.
     pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        let mut analysis = Analysis::with_logs(files, LogOptions::default(), &options, Default::default())?;
-        let diagnosis = analysis.take_diagnosis(None, &[]);
+        let mut analysis = loading::load_with_logs(files, LogOptions::default(), &options, Default::default())?;
+        let diagnosis = take_diagnosis(&mut analysis, None, &[]);
         Ok(Self::new(analysis, diagnosis))
     }
 
@@ -60,7 +64,7 @@ impl Survey {
     pub(crate) fn covered_report_with(&self, diagnosis: Option<diagnosis::Report>) -> CoveredReport<'_> {
         let report = self.report_with(diagnosis);
         let mut covered = match &self.analysis {
-            Some(analysis) => analysis.covered(report),
+            Some(analysis) => covered(&analysis, report),
             None => CoveredReport::without_snapshot(report),
         };
         let Report::Chapters(chapters) = &covered.report else { return covered };
@@ -69,7 +73,7 @@ impl Survey {
         let diagnosis = reports.clone().find_map(|it| if let Report::Diagnosis(it) = it { Some(&**it) } else { None });
         let status = match (&self.analysis, findings) {
             (Some(analysis), Some(findings)) if reports.any(|it| matches!(it, Report::Overview(_))) => {
-                analysis.status_with(findings).ok()
+                status_of(&analysis, findings).ok()
             }
             _ => None,
         };

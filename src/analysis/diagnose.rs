@@ -3,297 +3,232 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
+use crate::analysis::Analysis;
 use crate::analysis::present;
-use crate::analysis::{Analysis, AnalysisError, File, Options};
+use crate::analysis::status::status_of;
 use crate::diagnosis::Action;
 use crate::diagnosis::Diagnosis;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::facts::Facts;
 use crate::diagnosis::history::endings::Doubts;
-use crate::diagnosis::history::tracks::logged_streams;
 use crate::diagnosis::refusal::{self, RefusedRequest, Search};
 use crate::diagnosis::session::Session;
 use crate::diagnosis::state::failed_action;
-use crate::diagnosis::ticket::{Ticket, has_description};
+use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::undated::UndatedLines;
 use crate::diagnosis::unknowns;
 use crate::evidence::ClusterSnapshot;
-use crate::evidence::LoadOptions;
+use crate::evidence::Snapshot;
 use crate::evidence::assumed::Assumed;
 use crate::evidence::node::Given;
 use crate::evidence::premises::Premise;
-use crate::evidence::{Snapshot, SnapshotError};
-use crate::input::RawFile;
-use crate::input::bounds::Budget;
 use crate::logs::material::Material;
 use crate::logs::message::catalogue::EventClass;
-use crate::logs::options::LogOptions;
 use crate::logs::timeline::LogEvent;
 use crate::logs::unexplained;
 use crate::model::problem::VoidedGuarantee;
 use crate::model::traits::Trait;
 use crate::model::unknown::{Unknown, UnknownKind};
-use crate::parse::format_version::NewerFormat;
-use crate::parse::forms::problem::Problem as InputProblem;
 use crate::parse::log::{LogLevel, Program};
 use crate::report::{check, diagnosis};
+use crate::rules::causes::guarded_fixes::check_fixes;
 use crate::rules::causes::pages::CausePages;
 use crate::rules::causes::{self, Explained};
 use crate::rules::guard::Guard;
 use crate::rules::mistakes::mistakes_in_settings;
 use crate::rules::possible_bugs;
-use crate::rules::registry::Registry;
 
-impl Analysis {
-    /// Finds what went wrong in logs, pasted sessions and tables, and why.
-    pub fn diagnose(
-        files: impl IntoIterator<Item = File>,
-        options: Options,
-        logs: LogOptions,
-    ) -> Result<diagnosis::Report, AnalysisError> {
-        let files = files.into_iter().map(|File(file)| file).collect();
-        Ok(Self::with_logs(files, logs, &options, Budget::default())?.take_diagnosis(None, &[]))
+/// Uses up the logs, and keeps their ongoing incidents for the other questions. `facts` are those that the user has stated.
+pub(crate) fn take_diagnosis(
+    analysis: &mut Analysis,
+    pages: Option<&CausePages>,
+    facts: &[Assumed],
+) -> diagnosis::Report {
+    let pages = &pages.cloned().unwrap_or_else(CausePages::builtin);
+    let with_logs = analysis.snapshot.clusters.iter().filter(|cluster| cluster.logs.is_some()).count();
+    if 1 < analysis.snapshot.logs.len() + with_logs || 0 < with_logs && 1 < analysis.snapshot.clusters.len() {
+        return diagnose_each_cluster(analysis, pages, facts);
     }
+    let own = analysis.snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
+    let material = own.map(|logs| *logs).or_else(|| analysis.snapshot.logs.pop());
+    let mut material = material.unwrap_or_default();
+    material.files.clone_from(&analysis.snapshot.log_files);
+    diagnose_one(analysis, material, pages, facts)
+}
 
-    /// Makes the printed commands use this configuration, which is a word of the shell.
-    pub(crate) fn with_live_configuration(mut self, path: Option<String>, context: Option<String>) -> Self {
-        self.snapshot.set_live_access(path.as_deref(), context.as_deref());
-        self
+/// Shows the engine one cluster at a time, so that no event of one explains or ends an incident of another.
+fn diagnose_each_cluster(analysis: &mut Analysis, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
+    let mut snapshot = std::mem::take(&mut analysis.snapshot);
+    let (mut all, mut reports) = (BTreeMap::new(), Vec::new());
+    let mut parts =
+        Vec::from_iter(snapshot.clusters.drain(..).map(|mut it| (it.logs.take().map(|logs| *logs), Some(it))));
+    parts.extend(snapshot.logs.drain(..).map(|logs| (Some(logs), None)));
+    let (configurations, mut lines) =
+        (std::mem::take(&mut snapshot.configurations), std::mem::take(&mut snapshot.other_lines));
+    let mut files = snapshot.log_files.clone();
+    // A pasted session goes with the log in its file, or else with the last part.
+    let mut parts = Vec::from_iter(parts.into_iter().enumerate());
+    parts.sort_by_key(|(_, (logs, _))| logs.is_none());
+    let count = parts.len();
+    for (position, (logs, cluster)) in parts {
+        if logs.is_none() && !snapshot.is_for_diagnosis {
+            all.insert(position, cluster);
+            continue;
+        }
+        let mut logs = logs.unwrap_or_default();
+        logs.files = files;
+        let own: HashSet<usize> = logs.timeline.events.iter().map(|event| event.place.file).collect();
+        snapshot.other_lines =
+            lines.extract_if(.., |(place, _)| reports.len() + 1 == count || own.contains(&place.file)).collect();
+        let scope = cluster.as_ref().map(|cluster| &cluster.scope);
+        snapshot.configurations =
+            configurations.iter().filter(|it| it.scope.is_none() || it.scope.as_ref() == scope).cloned().collect();
+        snapshot.clusters = Vec::from_iter(cluster);
+        let mut part =
+            Analysis::new(snapshot, analysis.given).with_settings(analysis.settings.clone()).with_rules_of(analysis);
+        let mut report = diagnose_one(&mut part, logs, pages, facts);
+        files = std::mem::take(&mut report.diagnosis.material.files);
+        reports.push(report);
+        snapshot = part.snapshot;
+        all.insert(position, snapshot.clusters.pop());
     }
+    analysis.snapshot = Snapshot { clusters: all.into_values().flatten().collect(), configurations, ..snapshot };
+    diagnosis::Report::of_clusters(reports, files)
+}
 
-    /// Loads an input with all lines of its logs.
-    pub(crate) fn with_logs(
-        files: Vec<RawFile>,
-        logs: LogOptions,
-        options: &Options,
-        budget: Budget,
-    ) -> Result<Self, AnalysisError> {
-        let load =
-            LoadOptions { budget, wanted: options.scope.clone(), diagnosis: Some(logs), ..LoadOptions::default() };
-        let mut snapshot =
-            Snapshot::load(files, load).map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
-        if let Some(newer) = snapshot.problems.iter().find(|it| matches!(it.problem, InputProblem::NewerFormat(_))) {
-            return Err(AnalysisError::Nothing { help: format!("{newer}\n{}", NewerFormat::HELP) });
-        }
-        options.select(&mut snapshot)?;
-        Ok(Self::on(snapshot, options.given))
+fn diagnose_one(
+    analysis: &mut Analysis,
+    material: Material,
+    pages: &CausePages,
+    facts: &[Assumed],
+) -> diagnosis::Report {
+    let lines = std::mem::take(&mut analysis.snapshot.other_lines);
+    let mut ticket = Ticket::of(&lines, &material.files);
+    let session = Session::of(lines);
+    let (snapshot, additions, registry) = (&analysis.snapshot, &analysis.snapshot.additions, analysis.registry());
+    let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
+    ticket.key_changes = cluster.map(|cluster| additions.key_changes(cluster)).unwrap_or_default();
+    let mut left_out = Vec::from_iter(session.left_out());
+    let known = Facts::collect(cluster, &material.timeline.events, &snapshot.mentioned_releases, analysis.given);
+    let given = Given { patroni: analysis.given.patroni.or(known.stated), ..analysis.given };
+    let undated = UndatedLines::of(&material.timeline.events);
+    let (mut diagnosis, refused) = Diagnosis::of(material, session, &known);
+    left_out.extend(diagnosis.keep_first_causes());
+    let check::Report { findings: problems, voided, .. } = analysis.check();
+    let releases = Vec::from_iter(known.all_releases());
+    let mut mistakes = mistakes_in_settings(registry, &problems);
+    // A ticket has snippets, which lack keys and are no YAML together.
+    mistakes.retain(|finding| {
+        let source = finding.span().map(|span| snapshot.sources.get(span.source).name.as_str());
+        let is_whole =
+            !ticket.has_prose || source.is_some_and(|name| name.ends_with(".yml") || name.ends_with(".yaml"));
+        is_whole || !finding.has(Trait::NeedsWholeFile)
+    });
+    ticket.shows_failure = problems.iter().filter_map(failed_action).any(|action| action != Action::Join);
+    let Explained { mut explanations, faults, doubts } =
+        causes::explain(&mut diagnosis, pages, snapshot, &problems, &mistakes, &ticket, given);
+    left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
+    mistakes.retain(|finding| {
+        let mut told = explanations.iter().flat_map(|it| &it.chain).flat_map(|link| &link.finding);
+        !told.any(|(code, subject)| *code == finding.code && *subject == finding.subject)
+    });
+    let is_observed =
+        !ticket.has_prose && present::end_incidents(snapshot, analysis.given, &diagnosis, &mut explanations, &problems);
+    if snapshot.clusters.iter().any(ClusterSnapshot::has_own_state) {
+        present::confirm_incidents(&diagnosis.incidents, &mut explanations, &problems);
     }
+    let mut passing = Vec::new();
+    if let Some(failures) = diagnosis.failures_of_state(&explanations, snapshot, &problems) {
+        left_out.extend(diagnosis.add_states(&failures.0, &explanations, snapshot, analysis.given, is_observed));
+        passing = failures.1;
+    }
+    refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, analysis.given);
+    let failed_request = cluster.and_then(|it| failed_request(analysis, it, &diagnosis, &explanations, &refused));
+    if let Some(cluster) = cluster {
+        check_fixes(&Guard::new(cluster, voided.iter().cloned()), &mut explanations);
+    }
+    analysis.snapshot.clusters.iter_mut().for_each(|cluster| cluster.is_present_observed = is_observed);
+    let snapshot = &analysis.snapshot;
+    let (mut report, more_faults) = diagnosis::Report::with_explanations(diagnosis, explanations, pages, facts);
+    report.findings = mistakes;
+    report.is_state_broken = voided.iter().any(|it| it.is_broken_now());
+    report.cover(snapshot);
+    report.coverage.add_releases(releases);
+    report.coverage.add_gaps(snapshot.additions.gaps());
+    let is_harmed = report.explained().any(|(_, it)| it.is_harming());
+    // A finding on a missing member tells of its departure.
+    let departure = doubts.departure.clone().filter(|_| !problems.iter().any(|it| it.has(Trait::MissingMember)));
+    let open_end = doubts.open.clone().or(departure);
+    let doubts = if is_observed { Doubts::default() } else { doubts };
+    report.primary_doubt = doubts.primary;
+    let first_doubt = doubts.newest.clone().or_else(|| report.leading_doubt().map(|(_, gap)| gap.clone()));
+    report.coverage.add_gaps(first_doubt.or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
+    report.newest_doubt = doubts.newest;
+    report.coverage.add_gaps(doubts.past.clone());
+    report.past_doubt = doubts.past;
+    if !is_harmed {
+        // An observed condition reports the problems itself.
+        let untold = if is_observed { &[] } else { problems.as_slice() };
+        report.coverage.add_gaps(unknowns::of_state(&report.diagnosis, snapshot, &passing, untold));
+    }
+    let unknowns_about = |premise| snapshot.clusters.iter().flat_map(move |it| it.unknowns_about(&premise, given));
+    if !report.has_failure() {
+        report.coverage.add_gaps(unknowns_about(Premise::Streams));
+    }
+    report.coverage.add_gaps(unknowns_about(Premise::ClientLogin));
+    report.key_changes = std::mem::take(&mut ticket.key_changes);
+    // With the state of the cluster, the rules themselves decide which bugs it has.
+    let has_state = snapshot.clusters.iter().any(ClusterSnapshot::has_own_state);
+    // An incident that is only guessed from the words has neither a time nor a request.
+    let has_output = report.diagnosis.incidents.iter().any(|it| it.time.is_some() || it.is_requested());
+    if snapshot.is_for_diagnosis && ticket.has_prose && !has_state && !has_output && !report.has_cause() {
+        let releases = given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
+        report.possible_bugs = possible_bugs::find(analysis.registry().rules(), &ticket.described, &releases);
+    }
+    report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
+    report.coverage.add_gaps(nothing_to_diagnose(&report, snapshot));
+    let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
+    report.coverage.add_gaps(
+        faults.map(|(code, reason)| Unknown::new(format!("the cause page {code}"), UnknownKind::NotEvaluated, reason)),
+    );
+    report.coverage.add_gaps(left_out.iter().map(|it| Unknown::new("the diagnosis", UnknownKind::LimitReached, it)));
+    report
+        .left_out
+        .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
+    for (incident, explanation) in report.diagnosis.incidents.iter_mut().zip(&mut report.explanations) {
+        undated.remove_times(incident, explanation);
+    }
+    if let [cluster] = analysis.snapshot.clusters.as_mut_slice() {
+        keep_conclusions(cluster, &report, &voided, open_end);
+        cluster.gaps.extend(failed_request);
+    }
+    if is_observed && analysis.snapshot.is_for_diagnosis {
+        report.present = status_of(analysis, &analysis.check()).ok().map(Arc::new);
+    }
+    report
+}
 
-    /// Diagnoses the logs and the pasted requests for the other questions, unless the caller will ask for the diagnosis.
-    pub(super) fn read_logs(&mut self, pages: Option<&CausePages>) {
-        let snapshot = &mut self.snapshot;
-        for cluster in &mut snapshot.clusters {
-            let Some(logs) = &cluster.logs else { continue };
-            cluster.failed_promotions.extend(logs.terms.failures());
-            cluster.logged_streams.extend(logged_streams(&logs.timeline));
-        }
-        if snapshot.is_for_diagnosis {
-            return;
-        }
-        snapshot.has_unanswered_description = is_described(snapshot);
-        // A request does not always name its cluster.
-        snapshot.other_lines.retain(|_| snapshot.clusters.len() == 1);
-        let files = snapshot.clusters.iter().find_map(|cluster| Some(cluster.logs.as_ref()?.files.clone()));
-        if files.is_none() && Session::of(snapshot.other_lines.clone()).tried.is_empty() {
-            return;
-        }
-        // The files of pasted text come after those of the logs.
-        let files = files.unwrap_or_default();
-        snapshot.other_lines.iter_mut().for_each(|(place, _)| place.file += files.len());
-        snapshot.log_files.splice(..0, files);
-        let has_incident = !self.take_diagnosis(pages, &[]).diagnosis.incidents.is_empty();
-        self.snapshot.has_unanswered_description &= !has_incident;
+/// What the user states can be the missing reason, or a change that did not exist when the request was made. So both states are tried.
+fn failed_request(
+    analysis: &Analysis,
+    cluster: &ClusterSnapshot,
+    diagnosis: &Diagnosis,
+    explanations: &[Explanation],
+    refused: &[RefusedRequest],
+) -> Option<Unknown> {
+    let unknown = unknowns::of_request(cluster, &diagnosis.incidents, explanations)?;
+    if analysis.given.patroni.is_some() || !cluster.assumed.is_empty() {
+        let recorded = analysis.snapshot.before_assumptions.as_deref().unwrap_or(cluster);
+        let search = Search {
+            cluster: Some(recorded),
+            mentioned: &analysis.snapshot.mentioned_releases,
+            given: Given::default(),
+        };
+        let (mut diagnosis, mut explanations) = (diagnosis.clone(), explanations.to_vec());
+        refusal::explain_on(&mut diagnosis, &mut explanations, refused, search);
+        unknowns::of_request(recorded, &diagnosis.incidents, &explanations)?;
     }
-
-    /// Uses up the logs, and keeps their ongoing incidents for the other questions. `facts` are those that the user has stated.
-    pub(crate) fn take_diagnosis(&mut self, pages: Option<&CausePages>, facts: &[Assumed]) -> diagnosis::Report {
-        let pages = &pages.cloned().unwrap_or_else(CausePages::builtin);
-        let with_logs = self.snapshot.clusters.iter().filter(|cluster| cluster.logs.is_some()).count();
-        if 1 < self.snapshot.logs.len() + with_logs || 0 < with_logs && 1 < self.snapshot.clusters.len() {
-            return self.diagnose_each_cluster(pages, facts);
-        }
-        let own = self.snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
-        let material = own.map(|logs| *logs).or_else(|| self.snapshot.logs.pop());
-        let mut material = material.unwrap_or_default();
-        material.files.clone_from(&self.snapshot.log_files);
-        self.diagnose_one(material, pages, facts)
-    }
-
-    /// Shows the engine one cluster at a time, so that no event of one explains or ends an incident of another.
-    fn diagnose_each_cluster(&mut self, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
-        let (registry, mut snapshot) =
-            (self.registry.get_or_init(|| Registry::builtin().into()).clone(), std::mem::take(&mut self.snapshot));
-        let (mut all, mut reports) = (BTreeMap::new(), Vec::new());
-        let mut parts =
-            Vec::from_iter(snapshot.clusters.drain(..).map(|mut it| (it.logs.take().map(|logs| *logs), Some(it))));
-        parts.extend(snapshot.logs.drain(..).map(|logs| (Some(logs), None)));
-        let (configurations, mut lines) =
-            (std::mem::take(&mut snapshot.configurations), std::mem::take(&mut snapshot.other_lines));
-        let mut files = snapshot.log_files.clone();
-        // A pasted session goes with the log in its file, or else with the last part.
-        let mut parts = Vec::from_iter(parts.into_iter().enumerate());
-        parts.sort_by_key(|(_, (logs, _))| logs.is_none());
-        let count = parts.len();
-        for (position, (logs, cluster)) in parts {
-            if logs.is_none() && !snapshot.is_for_diagnosis {
-                all.insert(position, cluster);
-                continue;
-            }
-            let mut logs = logs.unwrap_or_default();
-            logs.files = files;
-            let own: HashSet<usize> = logs.timeline.events.iter().map(|event| event.place.file).collect();
-            snapshot.other_lines =
-                lines.extract_if(.., |(place, _)| reports.len() + 1 == count || own.contains(&place.file)).collect();
-            let scope = cluster.as_ref().map(|cluster| &cluster.scope);
-            snapshot.configurations =
-                configurations.iter().filter(|it| it.scope.is_none() || it.scope.as_ref() == scope).cloned().collect();
-            snapshot.clusters = Vec::from_iter(cluster);
-            let mut analysis = Self { settings: self.settings.clone(), ..Self::new(snapshot, self.given) }
-                .with_rules(registry.clone());
-            let mut report = analysis.diagnose_one(logs, pages, facts);
-            files = std::mem::take(&mut report.diagnosis.material.files);
-            reports.push(report);
-            snapshot = analysis.snapshot;
-            all.insert(position, snapshot.clusters.pop());
-        }
-        self.snapshot = Snapshot { clusters: all.into_values().flatten().collect(), configurations, ..snapshot };
-        diagnosis::Report::of_clusters(reports, files)
-    }
-
-    fn diagnose_one(&mut self, material: Material, pages: &CausePages, facts: &[Assumed]) -> diagnosis::Report {
-        let lines = std::mem::take(&mut self.snapshot.other_lines);
-        let mut ticket = Ticket::of(&lines, &material.files);
-        let session = Session::of(lines);
-        let (snapshot, additions, registry) = (&self.snapshot, &self.snapshot.additions, self.registry());
-        let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
-        ticket.key_changes = cluster.map(|cluster| additions.key_changes(cluster)).unwrap_or_default();
-        let mut left_out = Vec::from_iter(session.left_out());
-        let known = Facts::collect(cluster, &material.timeline.events, &snapshot.mentioned_releases, self.given);
-        let given = Given { patroni: self.given.patroni.or(known.stated), ..self.given };
-        let undated = UndatedLines::of(&material.timeline.events);
-        let (mut diagnosis, refused) = Diagnosis::of(material, session, &known);
-        left_out.extend(diagnosis.keep_first_causes());
-        let check::Report { findings: problems, voided, .. } = self.check();
-        let releases = Vec::from_iter(known.all_releases());
-        let mut mistakes = mistakes_in_settings(registry, &problems);
-        // A ticket has snippets, which lack keys and are no YAML together.
-        mistakes.retain(|finding| {
-            let source = finding.span().map(|span| snapshot.sources.get(span.source).name.as_str());
-            let is_whole =
-                !ticket.has_prose || source.is_some_and(|name| name.ends_with(".yml") || name.ends_with(".yaml"));
-            is_whole || !finding.has(Trait::NeedsWholeFile)
-        });
-        ticket.shows_failure = problems.iter().filter_map(failed_action).any(|action| action != Action::Join);
-        let Explained { mut explanations, faults, doubts } =
-            causes::explain(&mut diagnosis, pages, snapshot, &problems, &mistakes, &ticket, given);
-        left_out.extend(diagnosis.keep_last_incidents(&mut explanations));
-        mistakes.retain(|finding| {
-            let mut told = explanations.iter().flat_map(|it| &it.chain).flat_map(|link| &link.finding);
-            !told.any(|(code, subject)| *code == finding.code && *subject == finding.subject)
-        });
-        let is_observed =
-            !ticket.has_prose && present::end_incidents(snapshot, self.given, &diagnosis, &mut explanations, &problems);
-        if snapshot.clusters.iter().any(ClusterSnapshot::has_own_state) {
-            present::confirm_incidents(&diagnosis.incidents, &mut explanations, &problems);
-        }
-        let mut passing = Vec::new();
-        if let Some(failures) = diagnosis.failures_of_state(&explanations, snapshot, &problems) {
-            left_out.extend(diagnosis.add_states(&failures.0, &explanations, snapshot, self.given, is_observed));
-            passing = failures.1;
-        }
-        refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, self.given);
-        let failed_request = cluster.and_then(|it| self.failed_request(it, &diagnosis, &explanations, &refused));
-        if let Some(cluster) = cluster {
-            Guard::new(cluster, voided.iter().cloned()).check_fixes(&mut explanations);
-        }
-        self.snapshot.clusters.iter_mut().for_each(|cluster| cluster.is_present_observed = is_observed);
-        let snapshot = &self.snapshot;
-        let (mut report, more_faults) = diagnosis::Report::with_explanations(diagnosis, explanations, pages, facts);
-        report.findings = mistakes;
-        report.is_state_broken = voided.iter().any(|it| it.is_broken_now());
-        report.cover(snapshot);
-        report.coverage.add_releases(releases);
-        report.coverage.add_gaps(snapshot.additions.gaps());
-        let is_harmed = report.explained().any(|(_, it)| it.is_harming());
-        // A finding on a missing member tells of its departure.
-        let departure = doubts.departure.clone().filter(|_| !problems.iter().any(|it| it.has(Trait::MissingMember)));
-        let open_end = doubts.open.clone().or(departure);
-        let doubts = if is_observed { Doubts::default() } else { doubts };
-        report.primary_doubt = doubts.primary;
-        let first_doubt = doubts.newest.clone().or_else(|| report.leading_doubt().map(|(_, gap)| gap.clone()));
-        report.coverage.add_gaps(first_doubt.or(doubts.open).or(doubts.departure.filter(|_| !is_harmed)));
-        report.newest_doubt = doubts.newest;
-        report.coverage.add_gaps(doubts.past.clone());
-        report.past_doubt = doubts.past;
-        if !is_harmed {
-            // An observed condition reports the problems itself.
-            let untold = if is_observed { &[] } else { problems.as_slice() };
-            report.coverage.add_gaps(unknowns::of_state(&report.diagnosis, snapshot, &passing, untold));
-        }
-        let unknowns_about = |premise| snapshot.clusters.iter().flat_map(move |it| it.unknowns_about(&premise, given));
-        if !report.has_failure() {
-            report.coverage.add_gaps(unknowns_about(Premise::Streams));
-        }
-        report.coverage.add_gaps(unknowns_about(Premise::ClientLogin));
-        report.key_changes = std::mem::take(&mut ticket.key_changes);
-        // With the state of the cluster, the rules themselves decide which bugs it has.
-        let has_state = snapshot.clusters.iter().any(ClusterSnapshot::has_own_state);
-        // An incident that is only guessed from the words has neither a time nor a request.
-        let has_output = report.diagnosis.incidents.iter().any(|it| it.time.is_some() || it.is_requested());
-        if snapshot.is_for_diagnosis && ticket.has_prose && !has_state && !has_output && !report.has_cause() {
-            let releases =
-                given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
-            report.possible_bugs = possible_bugs::find(self.registry().rules(), &ticket.described, &releases);
-        }
-        report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
-        report.coverage.add_gaps(nothing_to_diagnose(&report, snapshot));
-        let faults = faults.into_iter().chain(more_faults).chain(pages.unknown_effects());
-        report.coverage.add_gaps(
-            faults.map(|(code, reason)| {
-                Unknown::new(format!("the cause page {code}"), UnknownKind::NotEvaluated, reason)
-            }),
-        );
-        report
-            .coverage
-            .add_gaps(left_out.iter().map(|it| Unknown::new("the diagnosis", UnknownKind::LimitReached, it)));
-        report
-            .left_out
-            .extend(snapshot.problems.iter().filter(|it| it.is_bound()).map(ToString::to_string).chain(left_out));
-        for (incident, explanation) in report.diagnosis.incidents.iter_mut().zip(&mut report.explanations) {
-            undated.remove_times(incident, explanation);
-        }
-        if let [cluster] = self.snapshot.clusters.as_mut_slice() {
-            keep_conclusions(cluster, &report, &voided, open_end);
-            cluster.gaps.extend(failed_request);
-        }
-        if is_observed && self.snapshot.is_for_diagnosis {
-            report.present = self.status_with(&self.check()).ok().map(Arc::new);
-        }
-        report
-    }
-
-    /// What the user states can be the missing reason, or a change that did not exist when the request was made. So both states are tried.
-    fn failed_request(
-        &self,
-        cluster: &ClusterSnapshot,
-        diagnosis: &Diagnosis,
-        explanations: &[Explanation],
-        refused: &[RefusedRequest],
-    ) -> Option<Unknown> {
-        let unknown = unknowns::of_request(cluster, &diagnosis.incidents, explanations)?;
-        if self.given.patroni.is_some() || !cluster.assumed.is_empty() {
-            let recorded = self.snapshot.before_assumptions.as_deref().unwrap_or(cluster);
-            let search = Search {
-                cluster: Some(recorded),
-                mentioned: &self.snapshot.mentioned_releases,
-                given: Given::default(),
-            };
-            let (mut diagnosis, mut explanations) = (diagnosis.clone(), explanations.to_vec());
-            refusal::explain_on(&mut diagnosis, &mut explanations, refused, search);
-            unknowns::of_request(recorded, &diagnosis.incidents, &explanations)?;
-        }
-        Some(unknown)
-    }
+    Some(unknown)
 }
 
 /// Leaves the problems and the unknowns of a diagnosis with its cluster, where every other question finds them.
@@ -314,15 +249,6 @@ fn keep_conclusions(
         cluster.gaps.extend(latest_first().find_map(Explanation::doubt).or(open_end));
         cluster.gaps.extend(unexplained::gaps(report.unexplained(), &material.files));
     }
-}
-
-/// A README only counts if it is the whole input, so a file without pasted lines matters, too.
-fn is_described(snapshot: &Snapshot) -> bool {
-    let mut files = snapshot.log_files.clone();
-    let mut read = snapshot.read.iter().map(|file| snapshot.sources.file_of(&file.name).0);
-    let other = files.first().and_then(|first| read.find(|name| name != first));
-    files.extend(other.map(str::to_owned));
-    has_description(&snapshot.other_lines, &files)
 }
 
 pub(super) const UNREAD_SENTENCES: &str =

@@ -1,14 +1,15 @@
 //! Loads an input, and asks the layers for each answer on it.
 
-mod change;
-mod diagnose;
-mod plan;
+pub mod change;
+pub mod diagnose;
+pub mod loading;
+pub mod plan;
 mod present;
-mod rebuild;
+pub mod rebuild;
 mod release_changes;
-mod selection;
+pub mod selection;
 mod sites;
-mod status;
+pub mod status;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, OnceLock};
@@ -16,8 +17,6 @@ use std::sync::{Arc, LazyLock, OnceLock};
 use miette::Diagnostic;
 use thiserror::Error;
 
-use crate::decision::plan::condition::{Aspect, Condition};
-use crate::decision::plan::goal::Goal;
 use crate::decision::prediction::trace::Trace;
 use crate::decision::prediction::{self, Prediction, Question};
 use crate::decision::quorum::{self, QuorumReport};
@@ -29,10 +28,10 @@ use crate::evidence::node::Given;
 use crate::evidence::node_configuration::nodes;
 use crate::evidence::overview::Overview;
 use crate::evidence::premises::Premise;
-use crate::evidence::procedure_facts::{last_leader, postgres_versions};
+use crate::evidence::procedure_facts::postgres_versions;
 use crate::evidence::upkeep::Upkeep;
 use crate::evidence::world::World;
-use crate::evidence::{ClusterSnapshot, LoadOptions, OverlayError, Snapshot, SnapshotError};
+use crate::evidence::{ClusterSnapshot, OverlayError, Snapshot};
 use crate::input::RawFile;
 use crate::input::offline::{self, InputError};
 use crate::input::source_map::one_line;
@@ -41,14 +40,10 @@ use crate::model::guarantee::Guarantee;
 use crate::model::postgresql::server::Server;
 use crate::model::problem::VoidedGuarantee;
 use crate::parse::shell::quoted;
-use crate::report::catalogue::CatalogueEntry;
-use crate::report::prediction::releases;
-use crate::report::{check, configuration, diff};
+use crate::report::{check, configuration};
 use crate::rules;
-use crate::rules::causes::pages::CausePages;
 use crate::rules::registry::Registry;
 use crate::rules::settings::Settings;
-use crate::words::prediction::{how_to_tell, missing};
 
 /// Makes a simulation of a cluster.
 type SimulationStart = fn(&World, &BTreeMap<String, Upkeep>, u64) -> Result<Simulation, Unfit>;
@@ -258,18 +253,20 @@ impl Selector {
 
 /// A loaded input, with what its answers share. [`crate::Analysis`] is its public face, and documents the errors.
 pub struct Analysis {
-    snapshot: Snapshot,
-    given: Given,
+    /// What was put together from the files.
+    pub(crate) snapshot: Snapshot,
+    /// The facts that the user has given, which outrank those of the files.
+    pub(crate) given: Given,
     /// The rules, once one is needed.
     registry: OnceLock<Arc<Registry>>,
     /// The only cluster as decisions see it, once a question needed it.
     world: OnceLock<World>,
     /// What the user decided about rules and findings.
-    settings: Settings,
+    pub(crate) settings: Settings,
     /// The codes of the rules whose findings the user accepts, so that they block nothing.
-    accepted: Vec<String>,
+    pub(crate) accepted: Vec<String>,
     /// Whether a safe plan needs to know which further failures each step tolerates.
-    needs_margins: bool,
+    pub(crate) needs_margins: bool,
     /// The guarantees that findings void, once a question needed them.
     voided: OnceLock<Vec<VoidedGuarantee>>,
     /// The only cluster with those guarantees, if there are any.
@@ -277,42 +274,14 @@ pub struct Analysis {
 }
 
 impl Analysis {
-    /// Puts files together by cluster and node.
-    pub fn of(files: impl IntoIterator<Item = File>, options: Options) -> Result<Self, AnalysisError> {
-        let files = files.into_iter().map(|File(file)| file).collect();
-        let load_options = LoadOptions { wanted: options.scope.clone(), ..LoadOptions::default() };
-        let mut snapshot = Snapshot::load(files, load_options)
-            .map_err(|SnapshotError::Nothing { help }| AnalysisError::Nothing { help })?;
-        options.select(&mut snapshot)?;
-        Ok(Self::on(snapshot, options.given))
-    }
-
     /// Lets facts hold that the files leave open, or show otherwise.
     pub fn assuming(mut self, facts: &[Assumed]) -> Result<Self, AnalysisError> {
         assume(&mut self.snapshot, facts)?;
         Ok(Self { world: OnceLock::new(), voided: OnceLock::new(), judged_cluster: OnceLock::new(), ..self })
     }
 
-    /// The inputs of an example on a rule's page.
-    #[cfg(feature = "internals")]
-    pub fn of_example(example: &rules::example::Example) -> Self {
-        Self::on(example.snapshot(), example.given)
-    }
-
-    /// The same on what is put together already.
-    pub(crate) fn on(snapshot: Snapshot, given: Given) -> Self {
-        Self::with_causes(snapshot, given, None)
-    }
-
-    /// The same with other cause pages than the built-in ones.
-    pub(crate) fn with_causes(mut snapshot: Snapshot, given: Given, causes: Option<&CausePages>) -> Self {
-        snapshot.drop_overridden_pins(given);
-        let mut analysis = Self::new(snapshot, given);
-        analysis.read_logs(causes);
-        analysis
-    }
-
-    fn new(snapshot: Snapshot, given: Given) -> Self {
+    /// An analysis that has not looked at the logs yet.
+    pub(crate) fn new(snapshot: Snapshot, given: Given) -> Self {
         Self {
             snapshot,
             given,
@@ -395,18 +364,6 @@ impl Analysis {
         Ok(prediction::predict(cluster, question, self.given))
     }
 
-    /// Predicts what each release of Patroni would do in the place of the present one.
-    pub fn predict_for_releases(&self, question: &Question) -> Result<releases::Report, AnalysisError> {
-        let cluster = self.cluster()?;
-        if let Some(lacking) = self.predict(question)?.depends_on.into_iter().next() {
-            return Err(AnalysisError::Undetermined {
-                fact: missing(&lacking.missing),
-                help: how_to_tell(&lacking.missing),
-            });
-        }
-        Ok(releases::Report::of(cluster, question, self.given))
-    }
-
     /// Tells who counts for commits and for elections, and which losses the cluster survives.
     pub fn quorum(&self) -> Result<QuorumReport<'_>, AnalysisError> {
         let cluster = self.cluster()?;
@@ -428,37 +385,6 @@ impl Analysis {
     /// Simulates one possible course of an event or a request; the seed decides durations, and who comes first.
     pub fn trace(&self, question: &Question, seed: u64) -> Result<Trace, AnalysisError> {
         Ok(Trace::of(self.simulation(seed, &[])?, question, seed))
-    }
-
-    /// The conditions that do not hold, each with the value instead.
-    pub fn unmet(&self, conditions: &[Condition]) -> Result<Vec<(Condition, String)>, AnalysisError> {
-        let cluster = self.cluster()?;
-        if cluster.dcs.is_none() {
-            return Err(AnalysisError::no_keys(cluster));
-        }
-        // A stopped cluster has no member keys, and a start waits for the first of them.
-        let simulation = self.stopped_simulation(0, &[])?;
-        let refuses_writes = cluster.refuses_writes();
-        let unmet = |condition: &Condition| match condition.aspect {
-            Aspect::Writes if refuses_writes => {
-                (!condition.values.split(',').any(|value| value == "no")).then(|| "no".to_owned())
-            }
-            _ => condition.unmet(&simulation),
-        };
-        Ok(conditions.iter().filter_map(|it| Some((it.clone(), unmet(it)?))).collect())
-    }
-
-    /// The cluster, ready to be simulated for this goal.
-    fn simulation_for(&self, goal: &Goal, seed: u64) -> Result<Simulation, AnalysisError> {
-        // After the last step of a stop, nothing is left of the plan.
-        if goal.begins_stopped() || matches!(goal, Goal::Continue { actions, .. } if actions.is_empty()) {
-            let last_leader = last_leader(self.cluster()?);
-            self.stopped_simulation(seed, &Vec::from_iter(goal.returning().into_iter().chain(last_leader)))
-        } else if self.cluster()?.is_dcs_empty() {
-            self.simulation_by(Simulation::of_stopped, seed, &goal.returning())
-        } else {
-            self.simulation(seed, &goal.returning())
-        }
     }
 
     /// The cluster, ready to be simulated; `absent` are members of which no input need show anything.
@@ -498,13 +424,6 @@ impl Analysis {
         })
     }
 
-    /// Tells what changes when `newer` takes the place of what it is about: a node's file, the dynamic configuration, the cluster.
-    pub fn diff(&self, newer: &Self) -> Result<diff::Report<'_>, AnalysisError> {
-        let names = ["the first input", "the second input"].map(str::to_owned);
-        let after = self.snapshot.overlaid(&newer.snapshot).map_err(AnalysisError::overlay)?;
-        Ok(self.compared(names, after, None))
-    }
-
     /// Shows the configuration that each node's Patroni uses, and where each value comes from.
     pub fn show(&self) -> configuration::Report<'_> {
         configuration::shown(nodes(&self.snapshot, self.given), None, &self.snapshot.sources)
@@ -514,11 +433,6 @@ impl Analysis {
     pub fn overview(&self) -> Vec<Overview> {
         let snapshot = &self.snapshot;
         snapshot.clusters.iter().map(|cluster| Overview::of(cluster, &snapshot.sources, self.given)).collect()
-    }
-
-    /// The rules by which it judges.
-    pub fn rules(&self) -> Vec<CatalogueEntry> {
-        self.registry().rules().iter().map(CatalogueEntry::of).collect()
     }
 
     /// The versions for a file by itself: those that the user gave, or else those of the settings.
@@ -531,7 +445,8 @@ impl Analysis {
         }
     }
 
-    pub(crate) fn registry(&self) -> &Registry {
+    /// The rules by which it judges.
+    pub fn registry(&self) -> &Registry {
         static BUILT_IN: LazyLock<Arc<Registry>> = LazyLock::new(|| Registry::builtin().into());
         self.registry.get_or_init(|| Arc::clone(&BUILT_IN))
     }
@@ -555,6 +470,22 @@ impl Analysis {
                 self.judged_cluster.get_or_init(|| ClusterSnapshot { voided: voided.to_vec(), ..cluster.clone() })
             }
         })
+    }
+
+    /// Makes the printed commands use this configuration, which is a word of the shell.
+    pub(crate) fn with_live_configuration(mut self, path: Option<String>, context: Option<String>) -> Self {
+        self.snapshot.set_live_access(path.as_deref(), context.as_deref());
+        self
+    }
+
+    /// Judges by the same rules as `other`.
+    pub(crate) fn with_rules_of(self, other: &Self) -> Self {
+        Self { registry: other.registry.clone(), ..self }
+    }
+
+    /// Takes the voided guarantees from the result of [`Analysis::check`], so that the rules need not run again.
+    pub(crate) fn keep_voided(&self, findings: &check::Report<'_>) {
+        self.voided.get_or_init(|| findings.voided.clone());
     }
 }
 

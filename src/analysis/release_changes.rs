@@ -22,105 +22,102 @@ use crate::report::{check, plan};
 use crate::rules::breaking_changes::UpgradeFacts;
 use crate::rules::page::Consequence;
 
-impl Analysis {
-    /// Completes the report on a plan that installs `target`. A breaking change that would stop the cluster refuses the plan.
-    pub(super) fn add_release_changes(
-        &self,
-        mut report: plan::Report,
-        target: PatroniVersion,
-    ) -> Result<plan::Report, AnalysisError> {
-        let cluster = self.cluster()?;
-        let releases = Vec::from_iter(self.world(cluster).nodes.values().map(|node| node.version()));
-        if releases.iter().all(|release| *release == target) {
-            return Ok(report);
-        }
-        report.coverage.add_gaps(unknown_release::of_unknown_target(target));
-        // Without the present release or the settings, one side of the comparison would be a guess.
-        if report.verdict() == Verdict::Depends {
-            return Ok(report);
-        }
-        let changes = self.release_changes(cluster, &releases, target);
-        let blocker = changes.breaking.iter().find_map(|change| Some((change.blocker?, change.action)));
-        if let Some((cause, remedy)) = blocker
-            && report.plan.obstacle.is_none()
-        {
-            report.plan =
-                Plan::without_steps(report.plan.goal.clone(), Some(Obstacle::BreakingChange { cause, remedy }));
-        }
-        report.release_changes = Some(changes);
-        Ok(report)
+/// Completes the report on a plan that installs `target`. A breaking change that would stop the cluster refuses the plan.
+pub(super) fn add_release_changes(
+    analysis: &Analysis,
+    mut report: plan::Report,
+    target: PatroniVersion,
+) -> Result<plan::Report, AnalysisError> {
+    let cluster = analysis.cluster()?;
+    let releases = Vec::from_iter(analysis.world(cluster).nodes.values().map(|node| node.version()));
+    if releases.iter().all(|release| *release == target) {
+        return Ok(report);
     }
+    report.coverage.add_gaps(unknown_release::of_unknown_target(target));
+    // Without the present release or the settings, one side of the comparison would be a guess.
+    if report.verdict() == Verdict::Depends {
+        return Ok(report);
+    }
+    let changes = release_changes(analysis, cluster, &releases, target);
+    let blocker = changes.breaking.iter().find_map(|change| Some((change.blocker?, change.action)));
+    if let Some((cause, remedy)) = blocker
+        && report.plan.obstacle.is_none()
+    {
+        report.plan = Plan::without_steps(report.plan.goal.clone(), Some(Obstacle::BreakingChange { cause, remedy }));
+    }
+    report.release_changes = Some(changes);
+    Ok(report)
+}
 
-    fn release_changes(
-        &self,
-        cluster: &ClusterSnapshot,
-        releases: &[PatroniVersion],
-        target: PatroniVersion,
-    ) -> ReleaseChanges {
-        let files = MemberFile::all(&self.snapshot, cluster, self.given);
-        let config = self.world(cluster).read_by_leader().config();
-        let facts = UpgradeFacts {
-            cluster,
-            files: &files,
-            releases,
-            postgres_major: postgres_versions(&self.snapshot, cluster, self.given)
-                .into_values()
-                .map(|it| it.major())
-                .max(),
-            is_strict: config.synchronous_mode && config.synchronous_mode_strict,
-            is_standby_cluster: config.standby_cluster,
+fn release_changes(
+    analysis: &Analysis,
+    cluster: &ClusterSnapshot,
+    releases: &[PatroniVersion],
+    target: PatroniVersion,
+) -> ReleaseChanges {
+    let files = MemberFile::all(&analysis.snapshot, cluster, analysis.given);
+    let config = analysis.world(cluster).read_by_leader().config();
+    let facts = UpgradeFacts {
+        cluster,
+        files: &files,
+        releases,
+        postgres_major: postgres_versions(&analysis.snapshot, cluster, analysis.given)
+            .into_values()
+            .map(|it| it.major())
+            .max(),
+        is_strict: config.synchronous_mode && config.synchronous_mode_strict,
+        is_standby_cluster: config.standby_cluster,
+    };
+    let (breaking, unsettled) = facts.breaking_changes(target);
+    let present_bugs = known_bugs(analysis, analysis.given);
+    let later_bugs = known_bugs(analysis, Given { patroni: Some(target), ..analysis.given });
+    let (newly_read, no_longer_read) = changed_keys(&facts, target);
+    ReleaseChanges {
+        from: BTreeSet::from_iter(releases.iter().copied()),
+        target,
+        answers: answers_with(analysis, cluster, &files, target),
+        newly_read,
+        no_longer_read,
+        fixed_bugs: only_in(&present_bugs, &later_bugs),
+        new_bugs: only_in(&later_bugs, &present_bugs),
+        breaking,
+        unsettled,
+    }
+}
+
+/// The answers that differ once all members and patronictl run `target`.
+fn answers_with(
+    analysis: &Analysis,
+    cluster: &ClusterSnapshot,
+    files: &[MemberFile<'_>],
+    target: PatroniVersion,
+) -> Vec<ChangedAnswer> {
+    let before = analysis.world(cluster);
+    let mut after = if Behaviours::of(target).has(Behaviour::Sites) {
+        World::collect(&cluster.with_configured_sites(files), analysis.given)
+    } else {
+        before.clone()
+    };
+    after.suppose_release(target, |_, _| true);
+    after.suppose_patronictl(target);
+    changed_answers(before, after, &Upkeep::of_members(cluster, &analysis.snapshot.configurations))
+}
+
+/// The known bugs whose conditions hold in this input. Those that take effect now come first, then the most harmful ones.
+fn known_bugs(analysis: &Analysis, given: Given) -> Vec<KnownBug> {
+    let mut bugs = BTreeMap::new();
+    for finding in check::judged(&analysis.snapshot, analysis.registry(), given, &analysis.settings).findings {
+        let Some(rule) = analysis.registry().find(&finding.code).filter(|rule| rule.page().affects.is_some()) else {
+            continue;
         };
-        let (breaking, unsettled) = facts.breaking_changes(target);
-        let present_bugs = self.known_bugs(self.given);
-        let later_bugs = self.known_bugs(Given { patroni: Some(target), ..self.given });
-        let (newly_read, no_longer_read) = changed_keys(&facts, target);
-        ReleaseChanges {
-            from: BTreeSet::from_iter(releases.iter().copied()),
-            target,
-            answers: self.answers_with(cluster, &files, target),
-            newly_read,
-            no_longer_read,
-            fixed_bugs: only_in(&present_bugs, &later_bugs),
-            new_bugs: only_in(&later_bugs, &present_bugs),
-            breaking,
-            unsettled,
-        }
+        let (is_latent, worst) = (finding.latent_in.is_some(), rule.page().worst);
+        let is_serious = !is_latent || worst != Consequence::Other;
+        let bug = KnownBug { code: finding.code.clone(), title: rule.title().to_owned(), is_serious };
+        bugs.entry(finding.code).or_insert(((is_latent, worst as u8), bug));
     }
-
-    /// The answers that differ once all members and patronictl run `target`.
-    fn answers_with(
-        &self,
-        cluster: &ClusterSnapshot,
-        files: &[MemberFile<'_>],
-        target: PatroniVersion,
-    ) -> Vec<ChangedAnswer> {
-        let before = self.world(cluster);
-        let mut after = if Behaviours::of(target).has(Behaviour::Sites) {
-            World::collect(&cluster.with_configured_sites(files), self.given)
-        } else {
-            before.clone()
-        };
-        after.suppose_release(target, |_, _| true);
-        after.suppose_patronictl(target);
-        changed_answers(before, after, &Upkeep::of_members(cluster, &self.snapshot.configurations))
-    }
-
-    /// The known bugs whose conditions hold in this input. Those that take effect now come first, then the most harmful ones.
-    fn known_bugs(&self, given: Given) -> Vec<KnownBug> {
-        let mut bugs = BTreeMap::new();
-        for finding in check::judged(&self.snapshot, self.registry(), given, &self.settings).findings {
-            let Some(rule) = self.registry().find(&finding.code).filter(|rule| rule.page().affects.is_some()) else {
-                continue;
-            };
-            let (is_latent, worst) = (finding.latent_in.is_some(), rule.page().worst);
-            let is_serious = !is_latent || worst != Consequence::Other;
-            let bug = KnownBug { code: finding.code.clone(), title: rule.title().to_owned(), is_serious };
-            bugs.entry(finding.code).or_insert(((is_latent, worst as u8), bug));
-        }
-        let mut ranked = Vec::from_iter(bugs.into_values());
-        ranked.sort_by_key(|(rank, _)| *rank);
-        ranked.into_iter().map(|(_, bug)| bug).collect()
-    }
+    let mut ranked = Vec::from_iter(bugs.into_values());
+    ranked.sort_by_key(|(rank, _)| *rank);
+    ranked.into_iter().map(|(_, bug)| bug).collect()
 }
 
 fn only_in(bugs: &[KnownBug], others: &[KnownBug]) -> Vec<KnownBug> {

@@ -14,17 +14,16 @@ use crate::model::unknown::{About, Unknown, UnknownKind};
 use crate::report::format::{Chapter, Report};
 use crate::report::frame::CoveredReport;
 
-impl Analysis {
-    /// Adds the coverage and the verdict to an answer on these files, so that every format prints them.
-    pub fn covered<'a>(&self, report: Report<'a>) -> CoveredReport<'a> {
-        let is_description = matches!(report, Report::Overview(_) | Report::Chapters(_));
-        let mut covered = CoveredReport::new(report, &self.snapshot, if is_description { self.voided() } else { &[] });
-        // The other reports say so themselves, or do not depend on it.
-        if is_description || matches!(covered.report, Report::Plan(_) | Report::Prediction(_)) {
-            covered.coverage.assumptions.extend(self.unknown_majors());
-        }
-        covered
+/// Adds the coverage and the verdict to an answer on these files, so that every format prints them.
+pub fn covered<'a>(analysis: &Analysis, report: Report<'a>) -> CoveredReport<'a> {
+    let is_description = matches!(report, Report::Overview(_) | Report::Chapters(_));
+    let mut covered =
+        CoveredReport::new(report, &analysis.snapshot, if is_description { analysis.voided() } else { &[] });
+    // The other reports say so themselves, or do not depend on it.
+    if is_description || matches!(covered.report, Report::Plan(_) | Report::Prediction(_)) {
+        covered.coverage.assumptions.extend(analysis.unknown_majors());
     }
+    covered
 }
 
 impl<'a> CoveredReport<'a> {

@@ -6,6 +6,12 @@ pub mod report;
 use std::fmt::Display;
 use std::str::FromStr;
 
+use crate::analysis::change::diff_of;
+use crate::analysis::loading;
+use crate::analysis::plan::check_plan;
+use crate::analysis::plan::plan_maintenance;
+use crate::analysis::plan::unmet;
+use crate::analysis::selection::covered;
 use crate::analysis::{self, AnalysisError, File, Options};
 use crate::api::answers::{
     Change, Check, Configuration, FaultTolerance, Incidents, Maintenance, Overview, Prediction, Releases, Unmet,
@@ -20,6 +26,7 @@ use crate::logs::options;
 use crate::report::catalogue::CatalogueEntry;
 use crate::report::format::Report as Content;
 use crate::report::frame::CoveredReport;
+use crate::report::prediction::releases::predict_for_releases;
 use crate::report::{overview, plan, prediction};
 
 /// What a set of files states about clusters and their nodes.
@@ -60,7 +67,7 @@ impl Analysis {
     ///
     /// Nothing in the files is of Patroni, or they do not have the cluster that the options select.
     pub fn of(files: impl IntoIterator<Item = File>, options: Options) -> Result<Self, AnalysisError> {
-        analysis::Analysis::of(files, options).map(Self)
+        loading::load(files, options).map(Self)
     }
 
     /// Lets facts hold that the files leave open, or show otherwise. Every prediction names them among its assumptions.
@@ -127,7 +134,7 @@ impl Analysis {
     ///
     /// Those of [`Analysis::predict`], or the files lack a fact that decides.
     pub fn predict_for_releases(&self, question: &Question) -> Result<Releases<'_>, AnalysisError> {
-        let releases = self.0.predict_for_releases(question)?;
+        let releases = predict_for_releases(&self.0, question)?;
         Ok(Releases { verdicts: answers::verdicts(&releases), report: self.report(Content::Releases(releases)) })
     }
 
@@ -163,7 +170,7 @@ impl Analysis {
     ///
     /// Those of [`Analysis::trace`], or the goal names a member that the cluster does not have.
     pub fn plan(&self, goal: &Goal) -> Result<Maintenance<'_>, AnalysisError> {
-        Ok(self.maintenance(self.0.plan(goal)?))
+        Ok(self.maintenance(plan_maintenance(&self.0, goal)?))
     }
 
     /// Finds how far a plan has got, and plans the rest from there. `json` is its report in JSON, and at least `done` steps are done.
@@ -173,7 +180,7 @@ impl Analysis {
     /// Those of [`Analysis::plan`], or `json` is not a plan for this cluster that was a GO.
     pub fn check_plan(&self, json: &[u8], done: usize) -> Result<Maintenance<'_>, AnalysisError> {
         let recorded = plan::json::read(json).ok_or_else(|| invalid("the plan", "it is not the JSON of a GO"))?;
-        Ok(self.maintenance(self.0.check_plan(&recorded, done)?))
+        Ok(self.maintenance(check_plan(&self.0, &recorded, done)?))
     }
 
     /// The conditions that do not hold. They are written as for `patrolint wait`, and as in [`plan::Step::awaited`](crate::plan::Step).
@@ -186,7 +193,7 @@ impl Analysis {
             |text: &str| text.parse().map_err(|_| invalid(text, "it is not a condition such as pg1.state=up"));
         let conditions: Vec<Condition> =
             conditions.iter().map(|it| condition(it.as_ref())).collect::<Result<_, _>>()?;
-        let unmet = self.0.unmet(&conditions)?;
+        let unmet = unmet(&self.0, &conditions)?;
         Ok(unmet.into_iter().map(|(condition, found)| Unmet { condition: condition.to_string(), found }).collect())
     }
 
@@ -196,7 +203,7 @@ impl Analysis {
     ///
     /// The files do not show which cluster `newer` is about.
     pub fn diff(&self, newer: &Self) -> Result<Change<'_>, AnalysisError> {
-        let change = self.0.diff(&newer.0)?;
+        let change = diff_of(&self.0, &newer.0, loading::analyse)?;
         let settings = answers::changed_settings(&change);
         Ok(Change { settings, report: Report::new(CoveredReport::without_snapshot(Content::Change(Box::new(change)))) })
     }
@@ -217,7 +224,7 @@ impl Analysis {
 
     /// Lists the rules.
     pub fn rules(&self) -> Vec<CatalogueEntry> {
-        self.0.rules()
+        self.0.registry().rules().iter().map(CatalogueEntry::of).collect()
     }
 
     /// Finds what went wrong in logs, pasted sessions and tables, and why.
@@ -257,14 +264,14 @@ impl Analysis {
             until: logs.until.as_deref().map(parsed).transpose()?,
             redaction: if logs.masks_strictly { Redaction::Strict } else { Redaction::Standard },
         };
-        let found = analysis::Analysis::diagnose(files, options, logs)?;
+        let found = loading::diagnose(files, options, logs)?;
         let diagnosis = answers::Diagnosis::of(&found);
         let report = Report::new(CoveredReport::without_snapshot(Content::Diagnosis(Box::new(found))));
         Ok(Incidents { diagnosis, report })
     }
 
     fn report<'a>(&self, content: Content<'a>) -> Report<'a> {
-        Report::new(self.0.covered(content))
+        Report::new(covered(&self.0, content))
     }
 
     fn prediction(&self, predicted: prediction::Report) -> Prediction<'_> {

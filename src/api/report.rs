@@ -3,7 +3,8 @@
 use std::io::Write;
 
 use crate::evidence::coverage;
-use crate::report::format::{Format, FormatError};
+use crate::report::format_names::Format;
+use crate::report::format_names::FormatError;
 use crate::report::frame::CoveredReport;
 use crate::report::terminal::{Detail, Look};
 

@@ -8,13 +8,13 @@ use serde_json::{Value, json};
 
 use crate::capture::Target;
 use crate::capture::members::{Asked, STATUS, VIEWS};
-use crate::evidence::member_list::is_leader_role;
 use crate::input::dcs_server::DcsServer;
 use crate::input::online::address::{Address, Voucher};
 use crate::input::online::http::Answer;
 use crate::input::online::rest_api::Members;
 use crate::input::online::settings::{Dcs, Limits};
 use crate::input::online::{DcsReader, Keys, OnlineError, Pending, StoredKey, raft};
+use crate::model::cluster::is_leader_role;
 use crate::parse::key_layout::ClusterName;
 
 /// The most hosts of Raft's servers on which a member is looked for.

@@ -11,7 +11,6 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::capture::members::MemberId;
 use crate::capture::progress;
-use crate::evidence::member_record::FORMER_MEMBER;
 use crate::input::online::OnlineError;
 use crate::input::online::address::Address;
 use crate::input::online::pods::Pods;
@@ -20,6 +19,7 @@ use crate::input::online::postgresql::psql::Psql;
 use crate::input::online::postgresql::{Database, Purpose, Server, Session, SqlError};
 use crate::model::config::postgres_access::PostgresAccess;
 use crate::model::postgresql::queries::{self, Query};
+use crate::parse::probe::FORMER_MEMBER;
 use crate::parse::probe::{CONNECTION, Probe, ProbeLayer};
 
 /// So many of the leader's other databases are read at a time.

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::analysis::Analysis;
+use crate::analysis::selection::covered;
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fix_options::{Change, FixOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
@@ -24,7 +25,8 @@ use crate::input::offline::Entries;
 use crate::input::offline::checkout::Checkout;
 use crate::input::offline::revision::Past;
 use crate::model::severity::Severity;
-use crate::report::format::{Format, Report};
+use crate::report::format::Report;
+use crate::report::format_names::Format;
 use crate::report::monitoring::{Metric, cluster_state, command_label};
 use crate::report::terminal::printable;
 use crate::rules::baseline::Baseline;
@@ -167,7 +169,7 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
     if arguments.output.writes(&[Format::Sarif, Format::Github, Format::Gitlab, Format::Checkstyle]) {
         findings.checkout = Some(Checkout::locate(findings.input_names()));
     }
-    let mut report = analysis.covered(Report::Findings(findings));
+    let mut report = covered(&analysis, Report::Findings(findings));
     if let Some(clusters) = clusters {
         // What one cluster does not need of the settings, another one may.
         judge.found.settings.is_for_all = false;
@@ -181,7 +183,7 @@ fn answer(arguments: &Arguments) -> Result<Answer, Failure> {
 fn cluster_states(judge: &Judge, snapshot: Snapshot) -> Vec<Metric> {
     let mut states = Vec::new();
     for analysis in snapshot.into_clusters().map(|cluster| judge.analysis(cluster)) {
-        let state = analysis.covered(Report::Findings(analysis.check())).assessment().state();
+        let state = covered(&analysis, Report::Findings(analysis.check())).assessment().state();
         states.extend(analysis.snapshot().clusters.iter().map(|cluster| cluster_state(cluster, state)));
     }
     states

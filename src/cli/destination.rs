@@ -7,7 +7,7 @@ use clap::builder::{StringValueParser, TypedValueParser};
 use clap::{Arg, Command};
 
 use crate::cli::Failure;
-use crate::report::format::Format;
+use crate::report::format_names::Format;
 
 /// `.xml` is missing because it could be JUnit or Checkstyle.
 const EXTENSIONS: [(&[&str], Format); 10] = [

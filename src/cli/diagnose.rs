@@ -5,7 +5,8 @@ mod live;
 
 use clap::{Args, ValueEnum};
 
-use crate::analysis::Analysis;
+use crate::analysis::diagnose::take_diagnosis;
+use crate::analysis::loading;
 #[cfg(feature = "online")]
 use crate::cli::diagnose::live::LiveOptions;
 use crate::cli::files::leave_out_standard_output;
@@ -134,11 +135,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let options = crate::Options { scope: arguments.live.online.kubernetes.scope().or(options.scope), ..options };
     let (registry, pages) = (arguments.rules.registry()?, arguments.rules.causes()?);
     let facts = [arguments.set.facts.clone(), choice.facts()].concat();
-    let mut diagnosis = Analysis::with_logs(files, logs, &options, choice.budget())?
+    let mut analysis = loading::load_with_logs(files, logs, &options, choice.budget())?
         .with_rules(registry)
         .with_live_configuration(live_configuration, context)
-        .assuming(&facts)?
-        .take_diagnosis(Some(&pages), &facts);
+        .assuming(&facts)?;
+    let mut diagnosis = take_diagnosis(&mut analysis, Some(&pages), &facts);
     let count = diagnosis.diagnosis.incidents.len();
     if let Some(number) = arguments.incident.filter(|number| !(1..=count).contains(number)) {
         return Err(Failure::new(format!("there is no incident {number}"))

@@ -4,7 +4,8 @@ mod checkouts;
 
 use clap::Args;
 
-use crate::analysis::Analysis;
+use crate::analysis::change::compared;
+use crate::analysis::loading;
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::diff::checkouts::{Checkouts, is_revision};
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, TimeOption};
@@ -115,8 +116,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         // A directory with only the changed files does not remove the others.
         changed_files.retain(|file| is_complete || file.is_in_after);
         let after = if is_complete { before.replaced_by(after) } else { before.overlaid(&after)? };
-        let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
-        let mut report = analysis.compared(names, after, None);
+        let analysis = loading::analyse(before, given).with_rules(arguments.rules.registry()?);
+        let mut report = compared(&analysis, names, after, None, loading::analyse);
         report.allow_for_unparsed_files();
         report.account_for(changed_files);
         return arguments.deliver(report);
@@ -147,8 +148,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         None => None,
     };
-    let analysis = Analysis::on(before, given).with_rules(arguments.rules.registry()?);
-    let mut report = analysis.compared(names, after, edit);
+    let analysis = loading::analyse(before, given).with_rules(arguments.rules.registry()?);
+    let mut report = compared(&analysis, names, after, edit, loading::analyse);
     // Without a live cluster, -c names the file that changes, and not a way to the cluster.
     if let Some(deployment) = report.rollout.deployment.as_mut().filter(|_| input.is_live()) {
         input.describe_access(analysis.snapshot(), deployment)?;

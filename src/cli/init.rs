@@ -5,7 +5,8 @@ use std::path::Path;
 
 use clap::Args;
 
-use crate::analysis::{Analysis, File, Options};
+use crate::analysis::loading;
+use crate::analysis::{File, Options};
 use crate::capture::proxy::Proxy;
 use crate::capture::{Scale, tools};
 use crate::cli::configuration_options::ConfigurationOptions;
@@ -78,7 +79,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         online.hosts.add_hosts(&mut picture, &online, &target);
     }
     let members = picture.remote_members();
-    let analysis = Analysis::of(
+    let analysis = loading::load(
         picture.files.into_iter().map(File),
         Options { scope: Some(scope.clone()), ..Options::default() },
     )?;

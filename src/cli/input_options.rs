@@ -6,8 +6,9 @@ use std::sync::{Arc, OnceLock};
 
 use clap::Args;
 
+use crate::analysis::File;
 #[cfg(feature = "online")]
-use crate::analysis::{Analysis, File};
+use crate::analysis::loading;
 use crate::analysis::{AnalysisError, Options, assume};
 #[cfg(feature = "online")]
 use crate::capture::proxy::Proxy;
@@ -387,7 +388,8 @@ impl InputOptions {
             }
             let has_failure = |picture: &Picture| {
                 let files = picture.files.iter().cloned().map(File);
-                Analysis::of(files, self.resolved_choice().options(Given::default())).is_ok_and(|it| it.has_failure())
+                loading::load(files, self.resolved_choice().options(Given::default()))
+                    .is_ok_and(|it| crate::analysis::status::has_failure(&it))
             };
             if self.logs_since.is_some() || self.explains_failures && has_failure(&picture) {
                 let access = Access { online: &online, configuration: self.node_configuration()?, scope: None };

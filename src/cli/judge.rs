@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::analysis::Analysis;
+use crate::analysis::loading;
 use crate::cli::Failure;
 use crate::cli::rule_options::{RuleOptions, SelectOptions};
 use crate::cli::settings_options::Found;
@@ -63,7 +64,7 @@ impl Judge {
             let versions = Pinned { patroni: settings.patroni(), postgres: settings.postgres() };
             snapshot.apply_settings_versions(file, versions, self.given);
         }
-        Analysis::with_causes(snapshot, self.given, self.causes.as_ref())
+        loading::analyse_with_causes(snapshot, self.given, self.causes.as_ref())
             .with_rules(Arc::clone(&self.registry))
             .with_settings(settings)
             .accepting(self.accepted.clone())

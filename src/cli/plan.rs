@@ -7,6 +7,11 @@ pub(super) mod word_order;
 
 use clap::Args;
 
+use crate::analysis::diagnose::take_diagnosis;
+use crate::analysis::loading;
+use crate::analysis::plan::check_plan;
+use crate::analysis::plan::plan_maintenance;
+use crate::analysis::selection::covered;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::input_options::{ForceOption, InputOptions};
@@ -22,7 +27,8 @@ use crate::evidence::Snapshot;
 use crate::input::{offline, text};
 use crate::parse::format_version::NewerFormat;
 use crate::parse::shell::quoted;
-use crate::report::format::{Format, Report};
+use crate::report::format::Report;
+use crate::report::format_names::Format;
 use crate::report::plan::{self, json};
 use crate::report::terminal::Detail;
 
@@ -82,9 +88,9 @@ struct PlanOptions {
 pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if let Some(task) = &arguments.task {
         let (goal, input, snapshot) = task.load()?;
-        return task
-            .options
-            .answer(&input, snapshot, |analysis| analysis.plan(&goal).map_err(|error| input.failure(error)));
+        return task.options.answer(&input, snapshot, |analysis| {
+            plan_maintenance(&analysis, &goal).map_err(|error| input.failure(error))
+        });
     }
     let input = &arguments.options.input(DcsKeys::MayBeGone).with_state();
     let Some(name) = &arguments.check else { return Err(task::unknown(input.paths.first())) };
@@ -104,7 +110,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         _ => input.failure(error),
     };
     arguments.options.answer(input, input.load()?, |analysis| {
-        let mut report = analysis.check_plan(&recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
+        let mut report = check_plan(&analysis, &recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
         // The downtime of a stopped cluster has not ended.
         let began = recorded.start.as_ref().and_then(|start| start.time).filter(|_| !recorded.leaves_cluster_stopped());
         if let Some((outcome, began)) = report.outcome.as_mut().zip(began) {
@@ -120,8 +126,8 @@ fn downtime(input: &InputOptions, since: i64) -> Option<String> {
         return None;
     }
     let input = InputOptions { logs_since: Some(format_time(since as f64).parse().ok()?), ..input.clone() };
-    let mut analysis = Analysis::on(input.load_with_logs().ok()?, input.choice.given().ok()?);
-    analysis.take_diagnosis(None, &input.facts()).total_downtime()
+    let mut analysis = loading::analyse(input.load_with_logs().ok()?, input.choice.given().ok()?);
+    take_diagnosis(&mut analysis, None, &input.facts()).total_downtime()
 }
 
 impl Arguments {
@@ -167,7 +173,7 @@ impl PlanOptions {
             report.coverage.insist(analysis.cluster()?);
             report.coverage.add_gaps(report.checks.unread_claims());
         }
-        let report = analysis.covered(Report::Plan(Box::new(report)));
+        let report = covered(&analysis, Report::Plan(Box::new(report)));
         let exit = report.assessment().exit(None).of_input(analysis.snapshot());
         self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
     }

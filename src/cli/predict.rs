@@ -5,6 +5,7 @@ use std::cell::Cell;
 
 use clap::{Args, Subcommand, ValueEnum};
 
+use crate::analysis::selection::covered;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
@@ -25,6 +26,7 @@ use crate::evidence::node::Given;
 use crate::report::format::Report;
 use crate::report::monitoring::prediction::labels;
 use crate::report::prediction;
+use crate::report::prediction::releases::predict_for_releases;
 #[cfg(feature = "online")]
 use crate::words::ways;
 
@@ -464,7 +466,7 @@ fn answer_once(arguments: &Arguments, look: impl FnOnce(&Prediction)) -> Result<
         unknown.for_each(|error| Failure::from(error).warn());
     }
     let report = match is_for_all {
-        true => Report::Releases(analysis.predict_for_releases(question).map_err(failure)?),
+        true => Report::Releases(predict_for_releases(&analysis, question).map_err(failure)?),
         false => {
             let report = predicted(question, common, &analysis).map_err(failure)?;
             look(&report.prediction);
@@ -472,7 +474,7 @@ fn answer_once(arguments: &Arguments, look: impl FnOnce(&Prediction)) -> Result<
         }
     };
     input.warn_if_only_configuration(analysis.snapshot());
-    let report = analysis.covered(report);
+    let report = covered(&analysis, report);
     let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     common.output.answer(&report, common.detail.detail(), exit)
 }

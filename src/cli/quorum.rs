@@ -2,6 +2,7 @@
 
 use clap::Args;
 
+use crate::analysis::selection::covered;
 use crate::analysis::{Analysis, AnalysisError};
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fleet_options::{FleetOptions, Job};
@@ -101,7 +102,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 fn answer(arguments: &Arguments, input: &InputOptions, judge: &Judge) -> Result<Answer, Failure> {
     let analysis = judge.analysis(input.load()?);
     arguments.output.need_whole(analysis.snapshot())?;
-    let report = analysis.covered(report(arguments, &analysis)?);
+    let report = covered(&analysis, report(arguments, &analysis)?);
     let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     arguments.output.answer(&report, arguments.detail.detail(), exit)
 }

@@ -2,6 +2,7 @@
 
 use clap::Args;
 
+use crate::analysis::diagnose::take_diagnosis;
 use crate::cli::check::CheckedOptions;
 #[cfg(feature = "online")]
 use crate::cli::input_options::InputOptions;
@@ -37,7 +38,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         input
     };
     let mut analysis = judge.analysis(input.load_with_logs()?);
-    let diagnosis = analysis.take_diagnosis(judge.causes.as_ref(), &input.facts());
+    let diagnosis = take_diagnosis(&mut analysis, judge.causes.as_ref(), &input.facts());
     let mut survey = Survey::new(analysis, diagnosis);
     survey.analysis.iter().try_for_each(|analysis| report_problems(analysis.snapshot()))?;
     let diagnosis = survey.diagnosis.take();

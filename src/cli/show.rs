@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 
 use crate::analysis::AnalysisError;
+use crate::analysis::selection::covered;
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::input_options::{InputOptions, PostgresOption};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_pictures, with_yaml};
@@ -93,7 +94,7 @@ fn show_cluster(arguments: &ClusterArguments) -> Result<Exit, Failure> {
         return Err(arguments.input.failure(AnalysisError::NoCluster));
     }
     input.warn_if_only_configuration(analysis.snapshot());
-    let report = analysis.covered(Report::Overview(overview::Report(clusters)));
+    let report = covered(&analysis, Report::Overview(overview::Report(clusters)));
     let exit = report.assessment().exit(None).of_input(analysis.snapshot());
     arguments.output.deliver(&arguments.output.answer(&report, arguments.detail.detail(), exit)?)
 }

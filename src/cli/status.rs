@@ -2,10 +2,12 @@
 
 use clap::Args;
 
+use crate::analysis::status::status_of;
 use crate::cli::check::CheckedOptions;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_status};
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
+use crate::decision::plan::rebuild::recovery::restorable_since;
 
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
@@ -71,7 +73,8 @@ impl Arguments {
         let judge = checked.judge(None)?;
         let analysis = judge.analysis(checked.evidence(&judge).load()?);
         self.output.need_whole(analysis.snapshot())?;
-        let mut status = analysis.status_with(&analysis.check()).map_err(|error| checked.input.failure(error))?;
+        let mut status = status_of(&analysis, &analysis.check()).map_err(|error| checked.input.failure(error))?;
+        status.restorable_since = restorable_since(analysis.cluster()?);
         checked.input.warn_if_only_configuration(analysis.snapshot());
         if self.strict {
             status.coverage.insist(analysis.cluster()?);

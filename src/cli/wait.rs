@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::analysis::{Analysis, AnalysisError, File, Options};
+use crate::analysis::loading;
+use crate::analysis::plan::need_identity;
+use crate::analysis::plan::unmet;
+use crate::analysis::{AnalysisError, File, Options};
 use crate::capture::probes::ProbeTarget;
 use crate::capture::proxy::Proxy;
 use crate::capture::{Scale, Target};
@@ -139,18 +142,18 @@ fn read(
 ) -> Result<Reading, Failure> {
     let files = OnlineOptions::read(target)?.files.into_iter().map(File);
     let scope = arguments.online.kubernetes.scope().or_else(|| arguments.scope.clone());
-    let analysis = Analysis::of(files, Options { scope, group: arguments.group, ..Options::default() })?;
+    let analysis = loading::load(files, Options { scope, group: arguments.group, ..Options::default() })?;
     let cluster = analysis.snapshot().clusters.first();
     let mut reading = Reading {
         unmet: Vec::new(),
         unread_leader: cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned(),
-        other_cluster: analysis.need_identity(identity).err(),
+        other_cluster: need_identity(&analysis, identity).err(),
         is_dcs_empty: cluster.is_some_and(ClusterSnapshot::is_dcs_empty),
     };
     if reading.other_cluster.is_some() {
         return Ok(reading);
     }
-    reading.unmet.extend(analysis.unmet(states)?.iter().map(|(condition, found)| unmet_condition(condition, found)));
+    reading.unmet.extend(unmet(&analysis, states)?.iter().map(|(condition, found)| unmet_condition(condition, found)));
     if arguments.proxy.is_some() {
         match cluster.and_then(|cluster| cluster.proxy_leads_to(cluster.leader()?)) {
             Some(true) => {}

@@ -10,7 +10,7 @@ use crate::cli::input_options::InputOptions;
 use crate::cli::output_options::{Answer, OutputOptions};
 use crate::cli::{Exit, Failure};
 use crate::input::online::clock::{Stopwatch, now};
-use crate::report::format::Format;
+use crate::report::format_names::Format;
 use crate::report::monitoring::Labels;
 
 /// Options of the commands that can go on looking.

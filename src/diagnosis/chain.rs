@@ -3,6 +3,7 @@
 use crate::decision::refusal::Refusal;
 use crate::diagnosis::cause::Cause;
 use crate::diagnosis::{Evidence, Incident, Outcome};
+use crate::model::action::Advice;
 use crate::model::unknown::Unknown;
 use crate::parse::log::Stamp;
 use crate::parse::log::stamp::SECOND;
@@ -159,15 +160,6 @@ pub enum LinkStrength {
     Likely,
 }
 
-/// Something to do.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Advice {
-    /// What to do, and what it costs.
-    pub text: String,
-    /// The command for it.
-    pub run: Option<String>,
-}
-
 /// A cause that the input neither shows nor rules out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CandidateCause {
@@ -238,19 +230,6 @@ impl LinkStrength {
     /// Its name in JSON.
     pub fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]
-    }
-}
-
-impl From<String> for Advice {
-    fn from(text: String) -> Self {
-        Self { text, run: None }
-    }
-}
-
-impl Advice {
-    /// The text with its command.
-    pub(crate) fn in_one_line(&self) -> String {
-        self.run.as_ref().map_or_else(|| self.text.clone(), |run| format!("{} Run: {run}", self.text))
     }
 }
 

@@ -10,8 +10,8 @@ use crate::logs::material::Place;
 use crate::model::dcs_key::RawValue;
 use crate::parse::forms::{host_in_prompt, sql_rows_within};
 use crate::parse::pasted_report;
+use crate::parse::prompt::typed_command;
 use crate::parse::sentence::is_sentence;
-use crate::parse::wrapping::typed_command;
 
 const MAX_NAMES: usize = 1_000;
 const MAX_ROWS: usize = 1_000;

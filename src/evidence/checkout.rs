@@ -204,3 +204,14 @@ pub(crate) fn resources<'a>(before: &'a Snapshot, after: &'a Snapshot) -> Vec<Re
     let pairs = pair(&Vec::from_iter(old.iter().map(identities)), &Vec::from_iter(new.iter().map(identities)));
     pairs.into_iter().map(|index| index.map(|index| old[index].0)).zip(new).collect()
 }
+
+impl std::fmt::Display for ClusterName {
+    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match (&self.scope, &self.file) {
+            (Some(scope), Some(file)) => write!(formatter, "cluster {scope} in {file}"),
+            (Some(scope), None) => write!(formatter, "cluster {scope}"),
+            (None, Some(file)) => write!(formatter, "the cluster in {file}"),
+            (None, None) => formatter.write_str("the cluster"),
+        }
+    }
+}

@@ -78,9 +78,9 @@ impl Coverage {
     /// The coverage of an answer that rests on these inputs and premises.
     pub(crate) fn of(snapshot: &Snapshot, premises: &[Premise]) -> Self {
         let clusters = || snapshot.clusters.iter();
-        let mut gaps: Vec<Unknown> = snapshot.problems.iter().map(Unknown::of_problem).collect();
-        gaps.extend(clusters().filter_map(Unknown::of_dcs));
-        gaps.extend(clusters().filter_map(Unknown::of_silence));
+        let mut gaps: Vec<Unknown> = snapshot.problems.iter().map(gap_of_problem).collect();
+        gaps.extend(clusters().filter_map(gap_of_dcs));
+        gaps.extend(clusters().filter_map(gap_of_silence));
         let failed = BTreeSet::from_iter(gaps[..snapshot.problems.len()].iter().map(|it| it.subject.to_string()));
         let is_of_present = !snapshot.clusters.is_empty() && clusters().all(|it| it.is_present_observed);
         let others = clusters().flat_map(|cluster| &cluster.gaps).chain(&snapshot.gaps);
@@ -212,7 +212,7 @@ impl Coverage {
     /// The same for work on a cluster that was stopped. Silence is no gap if each member has noted its own shutdown, or has no key left.
     pub(crate) fn beside_shutdown(mut self, cluster: &ClusterSnapshot) -> Self {
         if cluster.member_states().values().all(|member| member.state == Some("stopped")) {
-            let silence = Unknown::of_silence(cluster);
+            let silence = gap_of_silence(cluster);
             self.gaps.retain(|gap| Some(gap) != silence.as_ref());
         }
         self
@@ -224,50 +224,44 @@ impl Coverage {
     }
 }
 
-impl Unknown {
-    fn of_problem(error: &DocumentError) -> Self {
-        let kind = match error.problem {
-            Problem::NotEvaluated(_) | Problem::NotRendered(_) => UnknownKind::NotEvaluated,
-            Problem::CutShort(_) => UnknownKind::CutShort,
-            Problem::Unexplained(_) => UnknownKind::Unexplained,
-            _ if error.is_bound() => UnknownKind::LimitReached,
-            _ => UnknownKind::Broken,
-        };
-        Self::new(&error.name, kind, error.problem.to_string())
-    }
-
-    /// The gap if members were asked and none answered. Their keys outlive them by up to `ttl`.
-    fn of_silence(cluster: &ClusterSnapshot) -> Option<Self> {
-        let is_silent = |answer: &RestAnswer| matches!(answer, RestAnswer::Unreachable { .. });
-        let is_gap = !cluster.rest.is_empty() && cluster.rest.values().all(is_silent) && cluster.assumed.is_empty();
-        let has_all = cluster.member_names().into_iter().all(|name| cluster.rest.contains_key(name));
-        (is_gap && has_all).then(|| {
-            Self::new(format!("the members of {}", cluster.name()), UnknownKind::NoAnswer, "none of them answered")
-        })
-    }
-
-    /// The gap if the DCS did not answer, or if its dump is incomplete.
-    pub(crate) fn of_dcs(cluster: &ClusterSnapshot) -> Option<Self> {
-        let input = || format!("the DCS of {}", cluster.name());
-        let is_supposed = cluster.assumed.iter().any(|assumed| assumed.stops_dcs());
-        if let Some(reason) = cluster.dcs_unreachable.as_ref().filter(|_| !is_supposed) {
-            return Some(Self::new(
-                input(),
-                UnknownKind::NoAnswer,
-                format!("it could not be read ({})", reason.trim()),
-            ));
-        }
-        // A log never lists all keys, and the answers name each fact that it lacks.
-        let dcs = cluster.dcs.as_ref().filter(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))?;
-        // Who passes `/config` alone wants the configuration checked, and the layers show that the state was not.
-        let reason = dcs.incomplete.as_ref().filter(|reason| *reason != ONE_KEY || !dcs.keys.contains_key("config"))?;
-        Some(Self::new(input(), UnknownKind::CutShort, format!("the dump is incomplete ({reason})")))
-    }
-}
-
 impl Layer {
     /// Its name in JSON and in metrics.
     pub fn name(self) -> &'static str {
         <Self as strum::VariantNames>::VARIANTS[self as usize]
     }
+}
+
+fn gap_of_problem(error: &DocumentError) -> Unknown {
+    let kind = match error.problem {
+        Problem::NotEvaluated(_) | Problem::NotRendered(_) => UnknownKind::NotEvaluated,
+        Problem::CutShort(_) => UnknownKind::CutShort,
+        Problem::Unexplained(_) => UnknownKind::Unexplained,
+        _ if error.is_bound() => UnknownKind::LimitReached,
+        _ => UnknownKind::Broken,
+    };
+    Unknown::new(&error.name, kind, error.problem.to_string())
+}
+
+/// The gap if members were asked and none answered. Their keys outlive them by up to `ttl`.
+fn gap_of_silence(cluster: &ClusterSnapshot) -> Option<Unknown> {
+    let is_silent = |answer: &RestAnswer| matches!(answer, RestAnswer::Unreachable { .. });
+    let is_gap = !cluster.rest.is_empty() && cluster.rest.values().all(is_silent) && cluster.assumed.is_empty();
+    let has_all = cluster.member_names().into_iter().all(|name| cluster.rest.contains_key(name));
+    (is_gap && has_all).then(|| {
+        Unknown::new(format!("the members of {}", cluster.name()), UnknownKind::NoAnswer, "none of them answered")
+    })
+}
+
+/// The gap if the DCS did not answer, or if its dump is incomplete.
+fn gap_of_dcs(cluster: &ClusterSnapshot) -> Option<Unknown> {
+    let input = || format!("the DCS of {}", cluster.name());
+    let is_supposed = cluster.assumed.iter().any(|assumed| assumed.stops_dcs());
+    if let Some(reason) = cluster.dcs_unreachable.as_ref().filter(|_| !is_supposed) {
+        return Some(Unknown::new(input(), UnknownKind::NoAnswer, format!("it could not be read ({})", reason.trim())));
+    }
+    // A log never lists all keys, and the answers name each fact that it lacks.
+    let dcs = cluster.dcs.as_ref().filter(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))?;
+    // Who passes `/config` alone wants the configuration checked, and the layers show that the state was not.
+    let reason = dcs.incomplete.as_ref().filter(|reason| *reason != ONE_KEY || !dcs.keys.contains_key("config"))?;
+    Some(Unknown::new(input(), UnknownKind::CutShort, format!("the dump is incomplete ({reason})")))
 }

@@ -10,6 +10,7 @@ use crate::input::RawFile;
 use crate::logs::material::Material;
 use crate::logs::timeline::LogEvent;
 use crate::model::behaviour::Behaviours;
+use crate::model::cluster::is_leader_role;
 use crate::model::cluster::{Cluster, Member};
 use crate::model::config::global::GlobalConfig;
 use crate::model::unknown::{Unknown, UnknownKind};
@@ -99,11 +100,6 @@ pub(super) fn misses_keys(tree: &Node) -> bool {
     let has_data = |row: &Node| row.get("tl").or_else(|| row.get("timeline")).is_some();
     let leads = |row: &Node| row.get("role").and_then(Node::as_str).is_some_and(is_leader_role);
     tree.get("uninitialized").is_some() && rows.iter().any(has_data) && !rows.iter().any(leads)
-}
-
-/// Whether a member with this role, as a table or `GET /cluster` writes it, has the leader key.
-pub(crate) fn is_leader_role(role: &str) -> bool {
-    matches!(&*role.to_lowercase().replace(' ', "_"), "leader" | "standby_leader" | "promoted" | "master" | "primary")
 }
 
 /// The columns of a table that no known release prints.

@@ -9,11 +9,9 @@ use crate::evidence::world::World;
 use crate::evidence::{ClusterSnapshot, RestAnswer};
 use crate::model::cluster::slot_name_from_member_name;
 use crate::model::truth::Truth;
+use crate::parse::probe::FORMER_MEMBER;
 use crate::parse::probe::LoginFailure;
 use crate::parse::tree::Node;
-
-/// The kind of probe that has asked the PostgreSQL of a member without a key.
-pub(crate) const FORMER_MEMBER: &str = "former_member";
 
 /// One member, with or without a key in the DCS.
 #[derive(Clone, Copy, Debug, Default)]

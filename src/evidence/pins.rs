@@ -73,18 +73,6 @@ fn normalised(software: Software, text: &str) -> Option<String> {
     }
 }
 
-impl PinStatement {
-    fn pin(&self) -> Option<UsedPin> {
-        let version = normalised(self.software, self.version.as_deref()?)?;
-        Some(UsedPin { software: self.software, version, file: self.file.clone(), line: Some(self.line) })
-    }
-
-    /// Whether it is a default of an Ansible role, which every other variable overrides.
-    fn is_default(&self) -> bool {
-        self.kind == PinKind::Variable && directory(&self.file).split('/').any(|folder| folder == "defaults")
-    }
-}
-
 /// The statements, by the folder whose configurations they are about.
 struct Scopes<'a> {
     /// `None`: they conflict, or leave the release open.
@@ -98,11 +86,11 @@ impl<'a> Scopes<'a> {
     fn of(statements: &'a [PinStatement], configurations: &[String]) -> Self {
         let folders: HashSet<&str> = configurations.iter().flat_map(|file| ancestors(file)).collect();
         let mut scopes = Self { by_folder: HashMap::new(), by_version: HashMap::new() };
-        let variables = statements.iter().filter(|it| it.kind == PinKind::Variable && !it.is_default());
+        let variables = statements.iter().filter(|it| it.kind == PinKind::Variable && !is_role_default(it));
         let overridden: BTreeSet<Software> = variables.map(|it| it.software).collect();
-        let (defaults, others): (Vec<_>, Vec<_>) = statements.iter().partition(|it| it.is_default());
+        let (defaults, others): (Vec<_>, Vec<_>) = statements.iter().partition(|it| is_role_default(it));
         for statement in others.into_iter().chain(defaults) {
-            let pin = statement.pin();
+            let pin = stated_pin(statement);
             // The tag of an image is often the image's own version.
             let is_known = |pin: &UsedPin| pin.version.parse().is_ok_and(PatroniVersion::is_known);
             let pin = pin
@@ -111,7 +99,7 @@ impl<'a> Scopes<'a> {
                 scopes.by_version.entry((pin.software, pin.version.clone())).or_insert_with(|| pin.clone());
             }
             let is_own_version_of_image = pin.is_none() && statement.kind == PinKind::Image;
-            if is_own_version_of_image || statement.is_default() && overridden.contains(&statement.software) {
+            if is_own_version_of_image || is_role_default(statement) && overridden.contains(&statement.software) {
                 continue;
             }
             let Some(folder) = ancestors(&statement.file).find(|folder| folders.contains(folder)) else { continue };
@@ -165,7 +153,7 @@ impl Snapshot {
         let files: Vec<String> = targets.iter().map(|(source, ..)| sources.get(*source).name.clone()).collect();
         let (scopes, mut used) = (Scopes::of(statements, &files), BTreeSet::new());
         let packages = statements.iter().filter(|it| it.software == Software::Postgres && it.kind == PinKind::Package);
-        let installed: HashSet<String> = packages.filter_map(|it| Some(it.pin()?.version)).collect();
+        let installed: HashSet<String> = packages.filter_map(|it| Some(stated_pin(it)?.version)).collect();
         for ((source, has_postgres, pinned), file) in targets.into_iter().zip(&files) {
             let pin = |software| scopes.pin(software, file, renderings.get(&source).copied());
             let patroni = pin(Software::Patroni);
@@ -197,4 +185,14 @@ impl Snapshot {
 /// The release of Patroni that all these nodes are pinned to.
 pub fn common_release(nodes: &[&LocalConfiguration]) -> Option<PatroniVersion> {
     nodes.first()?.pinned.patroni.filter(|first| nodes.iter().all(|node| node.pinned.patroni == Some(*first)))
+}
+
+fn stated_pin(statement: &PinStatement) -> Option<UsedPin> {
+    let version = normalised(statement.software, statement.version.as_deref()?)?;
+    Some(UsedPin { software: statement.software, version, file: statement.file.clone(), line: Some(statement.line) })
+}
+
+/// Whether it is a default of an Ansible role, which every other variable overrides.
+fn is_role_default(statement: &PinStatement) -> bool {
+    statement.kind == PinKind::Variable && directory(&statement.file).split('/').any(|folder| folder == "defaults")
 }

@@ -140,6 +140,12 @@ fn describe(sections: &[&str], state: &str) -> Option<String> {
     }
 }
 
+/// The sections that the probe of a host can have beside its first one, each with whether its shape is known.
+pub fn expected_host_sections() -> impl Iterator<Item = (&'static str, bool)> {
+    let names = HOST_SECTIONS.into_iter().chain(OPTIONAL_HOST_SECTIONS.map(|(name, _)| name));
+    names.skip(1).map(|name| (name, SHAPES["host"].get(name).is_some()))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -155,14 +161,5 @@ mod tests {
     fn the_script_states_its_newest_revision() {
         let newest = queries::all().map(|query| query.revision()).max().expect("there are queries");
         assert!(queries::all().next().expect("the first").text().contains(&format!("'revision', {newest},")));
-    }
-
-    #[cfg(feature = "online")]
-    #[test]
-    fn every_section_of_a_host_is_expected() {
-        let expected = HOST_SECTIONS.into_iter().chain(OPTIONAL_HOST_SECTIONS.map(|(name, _)| name));
-        let read = crate::input::online::host::SECTIONS.map(|(name, _)| name);
-        assert_eq!(BTreeSet::from_iter(expected.skip(1)), BTreeSet::from(read));
-        assert!(read.iter().all(|name| SHAPES["host"].get(name).is_some()));
     }
 }

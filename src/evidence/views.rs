@@ -9,12 +9,13 @@ mod patronictl;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use crate::evidence::member_list::{is_leader_role, misses_keys, unknown_columns, unknown_roles};
+use crate::evidence::member_list::{misses_keys, unknown_columns, unknown_roles};
 use crate::evidence::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
 use crate::input::bounds::MAX_DOCUMENT_BYTES;
 use crate::input::source_map::SourceId;
 use crate::logs::sync::Sync;
 use crate::model::behaviour::Behaviours;
+use crate::model::cluster::is_leader_role;
 use crate::model::config::global::GlobalConfig;
 use crate::model::dcs_key::DcsKey;
 use crate::model::version::PatroniVersion;
@@ -72,14 +73,6 @@ impl Dcs {
         self.read_from.remove(&ReadFrom::View(ViewKind::List));
         let extent = Extent::Only(self.keys.keys().cloned().collect());
         Self { extent, keys: self.keys, read_from: self.read_from, servers: self.servers, ..Self::default() }
-    }
-}
-
-impl View {
-    /// The members that it lists.
-    pub(super) fn member_names(&self) -> impl Iterator<Item = &str> {
-        let listed = self.body.tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
-        listed.iter().filter_map(|member| member.get("name").or_else(|| member.get("member"))?.as_str())
     }
 }
 

@@ -22,7 +22,7 @@ use crate::logs::run::{Kind, Run, SAME_END_OF_WAL, SLOW_STATEMENT, cut, followed
 use crate::logs::standard_output::StandardOutput;
 use crate::logs::unknown_lines;
 use crate::parse::log::{self, Host, Line, LogLevel, Obstacles, Program, Stamp};
-use crate::parse::wrapping::prints_file;
+use crate::parse::prompt::prints_file;
 
 /// The runs of one file, and those of all files, may take this much memory.
 pub(super) const MAX_RUNS_BYTES: usize = 48 << 20;

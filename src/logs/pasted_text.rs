@@ -3,7 +3,7 @@
 //! Only commands, tables and documents are left to other readers. Every other line is counted, so that none is lost silently.
 
 use crate::parse::columns;
-use crate::parse::wrapping::typed_command;
+use crate::parse::prompt::typed_command;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Form {

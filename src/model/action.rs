@@ -34,3 +34,25 @@ impl ActionKind {
         }
     }
 }
+
+/// Something to do.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Advice {
+    /// What to do, and what it costs.
+    pub text: String,
+    /// The command for it.
+    pub run: Option<String>,
+}
+
+impl From<String> for Advice {
+    fn from(text: String) -> Self {
+        Self { text, run: None }
+    }
+}
+
+impl Advice {
+    /// The text with its command.
+    pub(crate) fn in_one_line(&self) -> String {
+        self.run.as_ref().map_or_else(|| self.text.clone(), |run| format!("{} Run: {run}", self.text))
+    }
+}

@@ -3,9 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
+use crate::model::time::postgres_time;
 use crate::model::typed_time::{self, TypedTimeError};
 use crate::parse::forms::psql;
 
@@ -86,13 +86,7 @@ impl FromStr for RestoreTarget {
 impl fmt::Display for RestoreTarget {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Time(microseconds) => {
-                write!(
-                    out,
-                    "{}",
-                    Timestamp::from_microsecond(*microseconds).unwrap_or_default().strftime("%F %T%.f+00")
-                )
-            }
+            Self::Time(microseconds) => out.write_str(&postgres_time(*microseconds)),
             Self::Lsn(position) => write!(out, "{:X}/{:X}", position >> 32, position & 0xFFFF_FFFF),
             Self::Name(name) => out.write_str(name),
             Self::Latest => out.write_str("the end of the archive"),

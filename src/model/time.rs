@@ -64,6 +64,48 @@ pub fn human_duration(seconds: f64) -> String {
     format!("{} {unit}", (seconds / length).round() + 0.0)
 }
 
+/// `+02:00`
+pub fn offset_text(seconds: i32) -> String {
+    let (sign, minutes) = (if seconds < 0 { '-' } else { '+' }, seconds.abs() / 60);
+    format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
+}
+
+/// The abbreviations of the time zone database that have one meaning. CST, IST and PST have several, so their offsets are inferred.
+pub(crate) fn abbreviation_minutes(name: &str) -> Option<i32> {
+    Some(match name {
+        "UTC" | "GMT" | "WET" => 0,
+        "CET" | "MET" | "WEST" | "BST" | "WAT" => 60,
+        "CEST" | "MEST" | "EET" | "SAST" | "CAT" => 120,
+        "EEST" | "MSK" | "EAT" | "IDT" => 180,
+        "PKT" => 300,
+        "WIB" => 420,
+        "HKT" | "AWST" | "WITA" | "SGT" => 480,
+        "JST" | "KST" | "WIT" => 540,
+        "ACST" => 570,
+        "AEST" => 600,
+        "ACDT" => 630,
+        "AEDT" => 660,
+        "NZST" => 720,
+        "NZDT" => 780,
+        "NDT" => -150,
+        "ADT" | "BRT" => -180,
+        "NST" => -210,
+        "EDT" | "AST" => -240,
+        "EST" | "CDT" => -300,
+        "MDT" => -360,
+        "MST" | "PDT" => -420,
+        "AKDT" => -480,
+        "AKST" => -540,
+        "HST" => -600,
+        _ => return None,
+    })
+}
+
+/// A time in microseconds since 1970, as PostgreSQL's parameters take it.
+pub(crate) fn postgres_time(microseconds: i64) -> String {
+    Timestamp::from_microsecond(microseconds).unwrap_or_default().strftime("%F %T%.f+00").to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

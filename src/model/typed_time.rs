@@ -13,7 +13,7 @@ use jiff::fmt::strtime;
 use jiff::tz::Offset;
 use regex::Regex;
 
-use crate::parse::log::stamp::offset_text;
+use crate::model::time::offset_text;
 use crate::parse::pattern::compiled;
 
 /// The orders in which the parts of a date are written.

@@ -32,6 +32,7 @@ pub mod pins;
 pub mod placeholder;
 pub mod pod_owner;
 pub mod probe;
+pub mod prompt;
 pub mod purpose;
 pub mod python;
 pub mod release_mentions;

@@ -195,3 +195,6 @@ impl Probe {
         self.layer == ProbeLayer::Tool || self.sections.get(section).is_some_and(|known| !known.is_array())
     }
 }
+
+/// The kind of probe that has asked the PostgreSQL of a member without a key.
+pub(crate) const FORMER_MEMBER: &str = "former_member";

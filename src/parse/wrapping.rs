@@ -4,6 +4,8 @@ use std::borrow::Cow;
 
 use crate::input::{RawFile, has_timed_lines, text};
 use crate::parse::forms::{FileName, may_be_output};
+use crate::parse::prompt::prints_file;
+use crate::parse::prompt::typed_command;
 
 /// The file without a mail header, a fence or a `cat` command around it, and with line feeds. A node's configuration stays as Patroni would read it.
 pub fn unwrapped(file: RawFile) -> RawFile {
@@ -29,21 +31,6 @@ fn is_pasted_yaml(text: &str) -> bool {
     let mut lines = text.lines();
     lines.next().is_some_and(|first| first.starts_with("```") || typed_command(first).is_some())
         && !lines.any(|line| line.starts_with("scope:") || line.starts_with("restapi:"))
-}
-
-/// The command behind a shell prompt such as `$ `, `dba@pg1:~$ ` or `[root@pg1 ~]# `. It is empty if nothing was typed.
-pub fn typed_command(line: &str) -> Option<&str> {
-    const MAX_PROMPT_BYTES: usize = 100;
-    let sign = line.bytes().take(MAX_PROMPT_BYTES).position(|byte| matches!(byte, b'$' | b'#'))?;
-    let (prompt, command) = (&line[..sign], &line[sign + 1..]);
-    let is_prompt = line.starts_with('$') || prompt.split(' ').next()?.contains('@') && prompt.matches(' ').count() < 2;
-    (is_prompt && command.chars().next().is_none_or(char::is_whitespace)).then(|| command.trim())
-}
-
-/// Whether a line is a prompt with a command that prints a file unchanged.
-pub fn prints_file(line: &str) -> bool {
-    let command = typed_command(line).unwrap_or_default().trim_start_matches("sudo ");
-    ["cat ", "less ", "more "].iter().any(|pager| command.starts_with(pager)) && !command.contains('|')
 }
 
 /// `None` if nothing is around the content, or if the text has several parts.

@@ -16,6 +16,7 @@ pub mod envelope;
 pub mod failure;
 pub mod fleet;
 pub mod format;
+pub mod format_names;
 pub mod frame;
 #[cfg(feature = "cli")]
 pub(crate) mod glossary;
@@ -24,6 +25,7 @@ pub mod json_schema;
 #[cfg(feature = "cli")]
 pub(crate) mod key_page;
 pub mod key_table;
+pub mod known_bug;
 pub mod message;
 pub mod monitoring;
 pub mod overview;

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use crate::diagnosis::chain::Explanation;
 use crate::evidence::{ClusterSnapshot, Snapshot};
 use crate::model::action::ActionKind;
 use crate::model::command::{Command, commands_in};
@@ -12,7 +11,7 @@ use crate::words::coverage::lost_guarantee;
 
 /// The guarantees that do not hold in one cluster.
 pub(crate) struct Guard<'a> {
-    cluster: &'a ClusterSnapshot,
+    pub(crate) cluster: &'a ClusterSnapshot,
     voided: Vec<VoidedGuarantee>,
 }
 
@@ -47,26 +46,7 @@ impl<'a> Guard<'a> {
         }
     }
 
-    /// Writes the commands of the incidents for the cluster, and puts a condition before a fix that a finding forbids. A failed
-    /// process is no obstacle, because it is what the fix repairs.
-    pub(crate) fn check_fixes(&self, explanations: &mut [Explanation]) {
-        let is_member = |name: &str| self.cluster.has_member(name);
-        for explanation in explanations {
-            let target = self.cluster.command_target(explanation.chain.first().and_then(|link| link.member.as_deref()));
-            explanation.commands.iter_mut().for_each(|command| _ = target.complete(command, &is_member));
-            for advice in explanation.fixes.iter_mut().chain(&mut explanation.prevention) {
-                let commands = advice.run.as_mut().map(|run| target.complete(run, &is_member)).unwrap_or_default();
-                let Some((kind, voided)) = self.objection_to(&commands, |it| !it.is_transient) else { continue };
-                let (verb, code, reason) = (verb(kind), &voided.code, lost_guarantee(voided));
-                advice.text = format!(
-                    "Before you {verb}, fix {code}, or {reason}. Run patrolint check to see how. {}",
-                    advice.text
-                );
-            }
-        }
-    }
-
-    fn objection_to(
+    pub(crate) fn objection_to(
         &self,
         commands: &[Command],
         counts: impl Fn(&VoidedGuarantee) -> bool,
@@ -108,7 +88,7 @@ pub(super) fn guard_advice<'a>(snapshot: &Snapshot, problems: impl Iterator<Item
     }
 }
 
-fn verb(kind: ActionKind) -> &'static str {
+pub(crate) fn verb(kind: ActionKind) -> &'static str {
     match kind {
         ActionKind::Restart => "restart",
         ActionKind::Stop => "stop it",

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use crate::decision::prediction::workaround::Workaround;
 use crate::decision::sketch::{ClusterSketch, MAX_MEMBERS, SketchedMember, mapping};
-use crate::diagnosis::chain::Advice;
 use crate::diagnosis::described::{DescribedCluster, DescribedSetting, commands_in};
 use crate::evidence::{Snapshot, UNNAMED};
+use crate::model::action::Advice;
 use crate::model::command::CommandTarget;
 use crate::model::problem::Problem;
 use crate::model::version::PatroniVersion;

@@ -1,7 +1,7 @@
 //! The commands with which a user finds out what a diagnosis leaves open.
 
 use crate::diagnosis::Check;
-use crate::diagnosis::chain::Advice;
+use crate::model::action::Advice;
 use crate::model::command::CommandTarget;
 use crate::parse::log::Stamp;
 use crate::parse::shell::quoted;

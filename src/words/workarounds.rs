@@ -1,7 +1,7 @@
 //! Words for the workarounds of the bug that refuses named candidates.
 
 use crate::decision::prediction::workaround::{Workaround, WorkaroundKind};
-use crate::diagnosis::chain::Advice;
+use crate::model::action::Advice;
 use crate::model::command::CommandTarget;
 use crate::words::phrase::{listed, sentence};
 

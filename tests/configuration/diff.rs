@@ -4,11 +4,13 @@ use crate::support::schema;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::change::diff_of;
+use patrolint::analysis::loading;
 use patrolint::decision::change::cluster::Standing;
 use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
-use patrolint::{Detail, File, Format, Look, Options};
+use patrolint::{Detail, File, Look, Options};
 
 use crate::support::folder::folder;
 
@@ -56,8 +58,8 @@ fn an_input_does_not_differ_from_itself() {
         for folder in folders.flatten() {
             let path = folder.path().display().to_string();
             let files = File::read(std::slice::from_ref(&path)).expect("it can be read");
-            let Ok(before) = Analysis::of(files, Options::default()) else { continue };
-            let report = before.diff(&before).unwrap_or_else(|error| panic!("{path}: {error}"));
+            let Ok(before) = loading::load(files, Options::default()) else { continue };
+            let report = diff_of(&before, &before, loading::analyse).unwrap_or_else(|error| panic!("{path}: {error}"));
             assert!(report.steps.is_empty(), "{path}: {:?}", report.steps);
             assert!(report.transition().is_none(), "{path}: {:?}", report.transition());
             assert!(!report.is_refused(), "{path}");

@@ -1,5 +1,6 @@
 //! Positions that grow until the leader dies: whoever wins at positions that are possible then is among those named.
 
+use patrolint::analysis::loading;
 use patrolint::decision::motion;
 use patrolint::decision::prediction::evaluation::evaluate;
 use patrolint::decision::prediction::open::{Fact, undecided};
@@ -127,7 +128,6 @@ fn a_cascading_standby_need_not_be_in_the_list_of_the_leader() {
     let answer = json!({"state": "running", "role": "master", "timeline": 1, "xlog": {"location": 9}, "patroni": {"version": "2.1.7", "scope": "a"},
         "replication": [{"application_name": "pg2", "state": "streaming", "sync_state": "async"}]});
     let files = [patrolint::File::new("dump.txt", dump), patrolint::File::new("pg1.json", answer.to_string())];
-    let prediction =
-        patrolint::analysis::Analysis::of(files, Default::default()).and_then(|it| it.predict(&Question::crash()));
+    let prediction = loading::load(files, Default::default()).and_then(|it| it.predict(&Question::crash()));
     assert_eq!(prediction.expect("a cluster").evaluation.winners, ["pg2", "pg3"]);
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, Write};
 use std::process::ExitCode;
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::evidence::{ClusterSnapshot, Snapshot};
 use patrolint::input::RawFile;
 use patrolint::prediction::{Question, Verdict};
@@ -109,8 +109,8 @@ fn predictions(record: &Json, counts: &mut Counts) -> Vec<String> {
     let dump =
         json!({"patrolint_keys": 1, "dcs": "etcd3", "revision": 9, "keys": keys.collect::<serde_json::Map<_, _>>()});
     let files = ["list", "show_config"].map(|form| record["pasted"][form].as_str().map(|text| File::new(form, text)));
-    let Ok(real) = Analysis::of([File::new("dump.json", dump.to_string())], options()) else { return Vec::new() };
-    let Ok(pasted) = Analysis::of(files.into_iter().flatten(), options()) else { return Vec::new() };
+    let Ok(real) = loading::load([File::new("dump.json", dump.to_string())], options()) else { return Vec::new() };
+    let Ok(pasted) = loading::load(files.into_iter().flatten(), options()) else { return Vec::new() };
     let members = record["dcs"].as_object().into_iter().flatten().filter_map(|(name, _)| name.strip_prefix("members/"));
     let mut questions = vec![("crash".to_owned(), Question::crash())];
     for name in members {

@@ -3,7 +3,11 @@
 use std::hash::RandomState;
 use std::sync::LazyLock;
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::change::diff_of;
+use patrolint::analysis::loading;
+use patrolint::analysis::plan::check_plan;
+use patrolint::analysis::plan::plan_maintenance;
+use patrolint::analysis::plan::unmet;
 use patrolint::decision::quorum::Site;
 use patrolint::decision::quorum::situation::Mode;
 use patrolint::decision::standby_names::StandbyNames;
@@ -21,12 +25,15 @@ use patrolint::plan::Goal;
 use patrolint::prediction::{Event, Question};
 use patrolint::report::fleet::line::Subject;
 use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
+use patrolint::report::format_names::FormatError;
 use patrolint::report::frame::CoveredReport;
+use patrolint::report::prediction::releases::predict_for_releases;
 use patrolint::report::{check, message, plan, prediction};
 use patrolint::rules::baseline::Baseline;
 use patrolint::rules::registry::Registry;
 use patrolint::rules::settings::{Home, Settings};
-use patrolint::{AnalysisError, Assumed, Detail, File, Format, FormatError, Look, Options, Survey};
+use patrolint::{AnalysisError, Assumed, Detail, File, Look, Options, Survey};
 
 /// What begins a file, as `tail` and `head` write it: `==> dump.json <==`.
 const HEAD: &str = "==> ";
@@ -115,16 +122,16 @@ pub fn answer(bytes: &[u8], turn: usize) {
 }
 
 fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result<(), AnalysisError> {
-    let analysis = || Analysis::of(files(text), Options::default())?.assuming(facts);
+    let analysis = || loading::load(files(text), Options::default())?.assuming(facts);
     let write = |report: Report<'_>| write(report, variant);
     if let Some(plan) = text.split_once("==> plan.json <==").and_then(|(_, plan)| plan::json::read(plan.as_bytes())) {
         let analysis = analysis()?;
-        analysis.unmet(&plan.before)?;
-        return analysis.check_plan(&plan, question % 4).map(|it| write(Report::Plan(Box::new(it))));
+        unmet(&analysis, &plan.before)?;
+        return check_plan(&analysis, &plan, question % 4).map(|it| write(Report::Plan(Box::new(it))));
     }
     match question {
         0 | 1 => {
-            write(Report::Diagnosis(Box::new(Analysis::diagnose(files(text), Options::default(), Default::default())?)))
+            write(Report::Diagnosis(Box::new(loading::diagnose(files(text), Options::default(), Default::default())?)))
         }
         2 => type_in(text),
         3 => write(Report::Configuration(analysis()?.show())),
@@ -139,18 +146,22 @@ fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result
                 ..prediction::Report::new(analysis.predict(&question)?)
             })));
         }
-        10 => write(Report::Plan(Box::new(analysis()?.plan(&goal_of(variant))?))),
+        10 => write(Report::Plan(Box::new(plan_maintenance(&analysis()?, &goal_of(variant))?))),
         11 => {
             let mut files = files(text);
-            let newer = Analysis::of(files.pop(), Options::default())?;
-            write(Report::Change(Box::new(Analysis::of(files, Options::default())?.diff(&newer)?)));
+            let newer = loading::load(files.pop(), Options::default())?;
+            write(Report::Change(Box::new(diff_of(
+                &loading::load(files, Options::default())?,
+                &newer,
+                loading::analyse,
+            )?)));
         }
         12 if variant.is_multiple_of(4) => {
             let survey = Survey::of(files(text), Options::default())?;
             let report = survey.covered_report();
             in_formats(variant, |format, look, out| report.write(format, look, Detail::Full, out));
         }
-        12 if variant % 4 == 1 => write(Report::Releases(analysis()?.predict_for_releases(&question_of(variant))?)),
+        12 if variant % 4 == 1 => write(Report::Releases(predict_for_releases(&analysis()?, &question_of(variant))?)),
         13 => correct(text),
         _ => write(Report::Findings(analysis()?.check())),
     }
@@ -213,7 +224,7 @@ fn goal_of(variant: usize) -> Goal {
 /// Opens the last file in an editor, with the cursor in some of its lines.
 fn type_in(text: &str) {
     let text = text.rsplit(" <==\n").next().unwrap_or(text);
-    let Ok(analysis) = Analysis::of([File::new("patroni.yml", text)], Options::default()) else { return };
+    let Ok(analysis) = loading::load([File::new("patroni.yml", text)], Options::default()) else { return };
     let buffer = patrolint::editor::Buffer::new("patroni.yml", text, analysis);
     let _ = (buffer.diagnostics(), buffer.fixes("", 0, usize::MAX));
     for at in (1..4).map(|turn| (text.len() * turn % (text.lines().count() + 1), turn * turn * turn)) {

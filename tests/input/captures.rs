@@ -538,3 +538,13 @@ proptest! {
         let _ = Snapshot::assemble(vec![RawFile { named: true, ..raw(damaged) }]);
     }
 }
+
+#[cfg(feature = "online")]
+#[test]
+fn every_section_of_a_host_is_expected() {
+    use std::collections::BTreeSet;
+
+    let read = patrolint::input::online::host::section_names().map(|name| (name, true));
+    let expected = patrolint::evidence::probe_validation::expected_host_sections();
+    assert_eq!(BTreeSet::from_iter(expected), BTreeSet::from_iter(read));
+}

@@ -3,8 +3,10 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use patrolint::analysis::Analysis;
-use patrolint::report::format::{Format, Report};
+use patrolint::analysis::loading;
+use patrolint::analysis::selection::covered;
+use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::{Detail, File, Look, Options};
 
 use crate::support::folder::folder;
@@ -163,11 +165,10 @@ fn a_broken_part_is_named() {
 
 /// The findings and the settings, without the path above the files.
 fn answers(files: Vec<File>, above: &str) -> String {
-    let analysis = Analysis::of(files, Options::default()).expect("it is a configuration");
+    let analysis = loading::load(files, Options::default()).expect("it is a configuration");
     let mut out = Vec::new();
     for report in [Report::Findings(analysis.check()), Report::Configuration(analysis.show())] {
-        analysis
-            .covered(report)
+        covered(&analysis, report)
             .write(Format::Json, Look::new(false, None), Detail::Full, &mut out)
             .expect("memory takes it");
     }

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use base64::Engine as _;
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::evidence::Snapshot;
 use patrolint::evidence::node::Given;
 use patrolint::evidence::node_configuration::nodes;
@@ -457,10 +457,10 @@ fn explained(text: &str) -> String {
 
 fn diagnosed(text: &str) -> String {
     let mut out = Vec::new();
-    if let Ok(diagnosis) = Analysis::diagnose([File::new("ticket.txt", text)], Options::default(), Default::default()) {
+    if let Ok(diagnosis) = loading::diagnose([File::new("ticket.txt", text)], Options::default(), Default::default()) {
         write(format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
     }
-    if let Ok(analysis) = Analysis::of([File::new("ticket.txt", text)], Options::default()) {
+    if let Ok(analysis) = loading::load([File::new("ticket.txt", text)], Options::default()) {
         write(format::Report::Findings(analysis.check()), &mut out);
     }
     String::from_utf8_lossy(&out).into_owned()
@@ -525,7 +525,7 @@ fn a_secret_that_looks_like_a_word_is_in_no_diagnosis() {
         let (secret, mut out) = (plain_secret(special), Vec::new());
         let text = text.replace('§', &secret);
         let diagnosis =
-            Analysis::diagnose([File::new("ticket.txt", text.as_str())], Options::default(), Default::default());
+            loading::diagnose([File::new("ticket.txt", text.as_str())], Options::default(), Default::default());
         write(format::Report::Diagnosis(Box::new(diagnosis.expect("it shows an incident"))), &mut out);
         assert_silent(&String::from_utf8_lossy(&out), &secret, &text);
     }
@@ -583,7 +583,7 @@ fn a_capture_keeps_the_end_of_a_long_log() {
 #[test]
 fn the_logs_of_a_capture_show_the_same_incidents() {
     let incidents = |files: Vec<File>| {
-        let report = Analysis::diagnose(files, Options::default(), Default::default()).ok()?;
+        let report = loading::diagnose(files, Options::default(), Default::default()).ok()?;
         let mut out = Vec::new();
         let report = CoveredReport::without_snapshot(format::Report::Diagnosis(Box::new(report)));
         report.write(format::Format::Json, Look::new(false, None), Detail::Full, &mut out).expect("memory takes it");
@@ -662,11 +662,11 @@ fn no_secret_in_a_ticket_appears_in_any_output() {
         let text = text.replace('§', &secret.replace('\n', ""));
         let mut out = Vec::new();
         if let Ok(diagnosis) =
-            Analysis::diagnose([File::new(*name, text.as_str())], Options::default(), Default::default())
+            loading::diagnose([File::new(*name, text.as_str())], Options::default(), Default::default())
         {
             write(format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
         }
-        if let Ok(analysis) = Analysis::of([File::new(*name, text.as_str())], Options::default()) {
+        if let Ok(analysis) = loading::load([File::new(*name, text.as_str())], Options::default()) {
             write(format::Report::Findings(analysis.check()), &mut out);
         }
         assert!(!out.is_empty(), "{text}");

@@ -1,9 +1,12 @@
 //! What a ticket holds is evidence, whatever printed it: `show cluster` and predictions change with it, and never contradict it.
 
 use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
+use patrolint::analysis::selection::covered;
 use patrolint::decision::prediction::open::Assumption;
 use patrolint::prediction::{Question, Verdict};
-use patrolint::report::format::{Format, Report};
+use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
 use patrolint::report::overview::Report as Clusters;
 use patrolint::report::terminal::{Detail, Look};
@@ -33,14 +36,14 @@ const CONFIG: &str = "$ patronictl show-config demo\nloop_wait: 10\nsynchronous_
 
 fn analysis(files: &[(&str, &str)]) -> Analysis {
     let files = files.iter().map(|(name, text)| File::new(*name, *text));
-    Analysis::of(files, Options::default()).expect("it shows a cluster")
+    loading::load(files, Options::default()).expect("it shows a cluster")
 }
 
 /// The only cluster in these files, as programs get it.
 fn cluster(files: &[(&str, &str)]) -> Value {
     let mut out = Vec::new();
     let analysis = analysis(files);
-    let report = analysis.covered(Report::Overview(Clusters(analysis.overview())));
+    let report = covered(&analysis, Report::Overview(Clusters(analysis.overview())));
     report.write(Format::Json, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");
     let document: Value = serde_json::from_slice(&out).expect("it is JSON");
     schema::assert_valid("show-cluster.schema.json", &document);
@@ -140,7 +143,7 @@ fn texts_of_windows_are_read() {
     let mut latin1 = b"Gr\xfc\xdfe aus M\xfcnchen\n\n".to_vec();
     latin1.extend(TABLE.as_bytes());
     for bytes in [utf16, latin1] {
-        let analysis = Analysis::of([File::new("ticket.txt", bytes)], Options::default()).expect("it is a table");
+        let analysis = loading::load([File::new("ticket.txt", bytes)], Options::default()).expect("it is a table");
         assert_eq!(analysis.overview()[0].leader.as_deref(), Some("pg1"));
     }
 }
@@ -159,14 +162,14 @@ fn a_table_ends_where_a_command_begins() {
 fn a_position_that_no_input_shows_is_not_made_up() {
     let unknown = TABLE.replace("|         0 |", "|   unknown |").replace("|        22 |", "|   unknown |");
     let logs = File::read(&[format!("{}/fixtures/captured/quorum-405-3n-nc1/logs", env!("CARGO_MANIFEST_DIR"))]);
-    let recorded = Analysis::of(logs.expect("they can be read"), Options::default()).expect("they show a cluster");
+    let recorded = loading::load(logs.expect("they can be read"), Options::default()).expect("they show a cluster");
     for input in [recorded, analysis(&[("pg1.log", LOG)]), analysis(&[("ticket.txt", unknown.as_str())])] {
         for question in [Question::switchover_to("pg2"), Question::failover_to("pg2"), Question::crash()] {
             let prediction = input.predict(&question).expect("there is a cluster");
             assert_ne!(prediction.verdict, Verdict::Refused, "{question:?}");
             let mut out = Vec::new();
             let report =
-                input.covered(Report::Prediction(Box::new(patrolint::report::prediction::Report::new(prediction))));
+                covered(&input, Report::Prediction(Box::new(patrolint::report::prediction::Report::new(prediction))));
             report.write(Format::Text, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");
             let text = String::from_utf8(out).expect("it is a text");
             let number = text.split(|letter: char| !letter.is_ascii_digit()).find(|number| 9 < number.len());
@@ -307,7 +310,7 @@ fn a_log_that_powershell_saved_gets_the_same_diagnosis() {
     let log =
         format!("{LOG}2026-11-23 02:59:25,349 INFO: demoted self because DCS is not accessible and I was a leader\n");
     let diagnosed = |bytes: Vec<u8>| {
-        let diagnosis = Analysis::diagnose([File::new("pg1.log", bytes)], Options::default(), Default::default())
+        let diagnosis = loading::diagnose([File::new("pg1.log", bytes)], Options::default(), Default::default())
             .expect("it is a log");
         let (report, mut out) = (CoveredReport::without_snapshot(Report::Diagnosis(Box::new(diagnosis))), Vec::new());
         report.write(Format::Json, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");

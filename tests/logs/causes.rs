@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::diagnosis::Outcome;
 use patrolint::diagnosis::cause::Cause;
 use patrolint::diagnosis::chain::LinkStrength;
@@ -17,7 +17,7 @@ use crate::support::folder::folder;
 use crate::support::program::program;
 
 fn diagnose(files: Vec<File>) -> Report {
-    Analysis::diagnose(files, Options::default(), Default::default()).unwrap_or_else(|error| panic!("{error}"))
+    loading::diagnose(files, Options::default(), Default::default()).unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// The files in the fenced blocks of a section.

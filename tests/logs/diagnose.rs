@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::Analysis;
-use patrolint::report::format::{Format, Report};
+use patrolint::analysis::loading;
+use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
 use patrolint::report::terminal::{Detail, Look};
 use patrolint::{File, Options};
@@ -16,7 +17,7 @@ use crate::support::schema;
 /// The incidents in these files.
 fn incidents(files: &[(&str, &str)]) -> Vec<Value> {
     let files = files.iter().map(|(name, text)| File::new(*name, *text));
-    let report = match Analysis::diagnose(files, Options::default(), Default::default()) {
+    let report = match loading::diagnose(files, Options::default(), Default::default()) {
         Ok(report) => CoveredReport::without_snapshot(Report::Diagnosis(Box::new(report))),
         Err(error) => panic!("{error}"),
     };
@@ -169,7 +170,7 @@ fn equal_incidents_are_told_once_and_the_timeline_has_all_nodes() {
         File::new("n1.log", log + &again),
         File::new("n2.log", "2026-01-05 08:01:00,100 INFO: Lock owner: n1; I am n2\n"),
     ];
-    let mut report = Analysis::diagnose(files, Options::default(), Default::default()).expect("it has lines");
+    let mut report = loading::diagnose(files, Options::default(), Default::default()).expect("it has lines");
     report.has_timeline = true;
     let mut out = Vec::new();
     let report = CoveredReport::without_snapshot(Report::Diagnosis(Box::new(report)));
@@ -211,7 +212,7 @@ fn secrets_never_come_out() {
     ] {
         let files = [File::new("ticket.txt", text.as_str())];
         let report = Report::Diagnosis(Box::new(
-            Analysis::diagnose(files, Options::default(), Default::default()).expect("it has lines"),
+            loading::diagnose(files, Options::default(), Default::default()).expect("it has lines"),
         ));
         let report = CoveredReport::without_snapshot(report);
         for format in [Format::Text, Format::Json] {

@@ -3,10 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
+use patrolint::analysis::selection::covered;
 use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
-use patrolint::{Detail, File, Format, Look, Options};
+use patrolint::{Detail, File, Look, Options};
 use serde_json::Value;
 use serde_sarif::sarif::Sarif;
 
@@ -188,8 +190,8 @@ fn every_format_has_the_same_findings() {
     ];
     let mut count = 0;
     for (name, files) in inputs() {
-        let analysis = Analysis::of(files, Options::default()).expect("fixtures are read");
-        let report = analysis.covered(Report::Findings(analysis.check()));
+        let analysis = loading::load(files, Options::default()).expect("fixtures are read");
+        let report = covered(&analysis, Report::Findings(analysis.check()));
         let mut expected = in_lines(&written(&report, Format::JsonLines));
         expected.sort();
         count += expected.len();
@@ -214,11 +216,11 @@ fn every_format_has_the_same_findings() {
 fn what_is_in_a_message_ends_no_line_and_no_element() {
     let name = "a\"<b>,:%&'`*\u{1b}[31m.yml";
     let text = "scope: demo\nname: pg1\nttll: '<script>alert(1)</script>'\n\"a<b>&\\n|*x*\": 1\n";
-    let analysis = Analysis::of([File::new(name, text)], Options::default()).expect("it is a configuration");
+    let analysis = loading::load([File::new(name, text)], Options::default()).expect("it is a configuration");
     let findings = analysis.check();
     let count = findings.findings.len();
     assert!(1 < count, "both keys are unknown");
-    let report = analysis.covered(Report::Findings(findings));
+    let report = covered(&analysis, Report::Findings(findings));
     let outputs = [Format::Sarif, Format::Gitlab, Format::Github, Format::Junit, Format::Checkstyle, Format::Markdown]
         .map(|format| written(&report, format));
     for output in &outputs {

@@ -2,7 +2,8 @@
 
 use patrolint::plan::{Goal, Verb};
 use patrolint::prediction::{Question, Verdict};
-use patrolint::{Analysis, AnalysisError, Detail, File, Format, LogOptions, Look, Options, Report, Severity};
+use patrolint::report::format_names::Format;
+use patrolint::{Analysis, AnalysisError, Detail, File, LogOptions, Look, Options, Report, Severity};
 use serde_json::Value;
 
 use crate::support::program::{finish, program};

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use patrolint::analysis::loading;
 use patrolint::evidence::Snapshot;
 use patrolint::evidence::node::Given;
 use patrolint::input::offline;
@@ -450,8 +451,7 @@ fn a_pod_that_does_not_run_makes_its_member_key_doubtful() {
         let mut pod: serde_json::Value = serde_json::from_str(recorded).expect("it is JSON");
         pod["status"] = serde_json::from_str(status).expect("it is JSON");
         let pod = pod.to_string();
-        let analysis = patrolint::analysis::Analysis::of([patrolint::File::new("pod.json", pod)], Default::default())
-            .expect("a pod");
+        let analysis = loading::load([patrolint::File::new("pod.json", pod)], Default::default()).expect("a pod");
         analysis.check().findings.into_iter().map(|finding| finding.message).collect::<String>()
     };
     let crashing = r#"{"phase":"Running","containerStatuses":[{"state":{"waiting":{"reason":"CrashLoopBackOff"}}}]}"#;

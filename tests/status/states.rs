@@ -1,14 +1,18 @@
 //! A cluster that is not at rest: a leader that is dead, stopped or hung behind a live key, a member that starts, a demotion.
 
 use patrolint::analysis::Analysis;
+use patrolint::analysis::change::diff_of;
+use patrolint::analysis::loading;
+use patrolint::analysis::plan::unmet;
 use patrolint::decision::ailment::Ailment;
 use patrolint::decision::losses::{Commits, Gap};
 use patrolint::decision::prediction::measure::Measure;
 use patrolint::decision::prediction::open::{Assumption, Fact};
 use patrolint::prediction::{Kind, Question, Request, Verdict, Via};
 use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
-use patrolint::{Detail, File, Format, Look, Options};
+use patrolint::{Detail, File, Look, Options};
 use serde_json::{Value, json};
 
 const NOW: i64 = 1_795_402_751;
@@ -54,7 +58,7 @@ impl Cluster {
                 if answer.is_null() { &silence } else { answer }.to_string(),
             ));
         }
-        Analysis::of(files, Options::default()).expect("a cluster")
+        loading::load(files, Options::default()).expect("a cluster")
     }
 }
 
@@ -114,14 +118,14 @@ fn a_live_response_overrules_a_key_that_waits_for_the_next_loop() {
     let row = |name| json!({"application_name": name, "state": "streaming", "sync_state": "async"});
     cluster.rest["pg1"]["replication"] = json!([row("pg2"), row("pg3")]);
     let up = ["pg2.state=up".parse().expect("a condition")];
-    assert!(cluster.analysis().unmet(&up).expect("keys").is_empty());
+    assert!(unmet(&cluster.analysis(), &up).expect("keys").is_empty());
 
     // The leader has been restarted, and pg2 has not connected again.
     cluster.keys["members/pg1"]["pending_restart"] = json!(true);
     cluster.rest["pg1"]["replication"] = json!([row("pg3")]);
     cluster.rest["pg2"]["xlog"]["replayed_location"] = json!(1000);
     cluster.rest["pg2"].as_object_mut().expect("a response").remove("replication_state");
-    assert_eq!(cluster.analysis().unmet(&up).expect("keys").len(), 1);
+    assert_eq!(unmet(&cluster.analysis(), &up).expect("keys").len(), 1);
     let is_pending = |it: &Cluster| it.analysis().check().findings.iter().any(|it| it.slug == "pending-restart");
     assert!(!is_pending(&cluster));
     cluster.rest["pg1"]["pending_restart"] = json!(true);
@@ -186,7 +190,7 @@ fn a_cluster_that_is_demoted_keeps_its_sync_key() {
         cluster.keys["sync"] = json!({"leader": "pg1", "sync_standby": "pg2"});
         let before = cluster.analysis();
         cluster.keys["config"]["standby_cluster"] = json!({"host": "192.0.2.1"});
-        let change = before.diff(&cluster.analysis()).expect("one cluster");
+        let change = diff_of(&before, &cluster.analysis(), loading::analyse).expect("one cluster");
         assert_eq!(change.cluster.transition.as_ref().map(|it| it.states.len()), Ok(1), "the leader writes nothing");
         let said = text(Report::Change(Box::new(change)));
         assert!(

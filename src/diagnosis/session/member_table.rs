@@ -1,6 +1,6 @@
 //! Finds the leader in the tables that patronictl prints before and after a request, one line at a time.
 
-use crate::evidence::member_list::is_leader_role;
+use crate::model::cluster::is_leader_role;
 
 /// The last header that was read.
 #[derive(Debug, Default)]

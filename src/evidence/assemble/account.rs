@@ -18,7 +18,7 @@ use crate::parse::forms::problem::ZEROS;
 use crate::parse::forms::{FileName, is_of_proxy, is_text_with_zeros, may_be_output, tool_of_yaml};
 use crate::parse::log::names_cluster_program;
 use crate::parse::log::{Line, Program, read_line};
-use crate::parse::wrapping::typed_command;
+use crate::parse::prompt::typed_command;
 use crate::parse::{columns, pasted_report};
 
 const UNKNOWN_OUTPUT: &str = "it may be about the cluster, but patrolint cannot read this kind of output";

@@ -8,8 +8,8 @@ use crate::logs::message::catalogue::CatalogueEntry;
 use crate::logs::message::functions::may_be_raised_in_terse_log;
 use crate::logs::message::wording::{Blank, FieldType};
 use crate::parse::log::{Line, LogLevel, Program};
+use crate::parse::prompt::typed_command;
 use crate::parse::secrets::invocation;
-use crate::parse::wrapping::typed_command;
 
 /// The author of a text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

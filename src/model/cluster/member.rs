@@ -192,3 +192,8 @@ impl Tags {
         self
     }
 }
+
+/// Whether a member with this role, as a table or `GET /cluster` writes it, has the leader key.
+pub(crate) fn is_leader_role(role: &str) -> bool {
+    matches!(&*role.to_lowercase().replace(' ', "_"), "leader" | "standby_leader" | "promoted" | "master" | "primary")
+}

@@ -14,6 +14,7 @@ pub use answers::Answers;
 pub use api_address::ApiAddress;
 pub use failover_key::{FailoverKey, ScheduledAt, ScheduledMoment};
 pub use local::LocalState;
+pub(crate) use member::is_leader_role;
 pub use member::{Member, Restriction, Tags};
 pub use members::{Members, WayUp};
 pub use slot_name::slot_name_from_member_name;

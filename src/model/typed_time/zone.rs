@@ -6,8 +6,8 @@ use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZoneDatabase};
 use regex::Regex;
 
+use crate::model::time::abbreviation_minutes;
 use crate::model::typed_time::TypedTimeError;
-use crate::parse::log::stamp::abbreviation_minutes;
 use crate::parse::pattern::compiled;
 
 /// Abbreviations that are in use for several zones, with one of them.

@@ -387,3 +387,11 @@ impl Content {
         Self::Unknown(LoggedText { text: text.to_owned() })
     }
 }
+
+impl View {
+    /// The members that it lists.
+    pub(crate) fn member_names(&self) -> impl Iterator<Item = &str> {
+        let listed = self.body.tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
+        listed.iter().filter_map(|member| member.get("name").or_else(|| member.get("member"))?.as_str())
+    }
+}

@@ -6,7 +6,8 @@ use crate::input::bounds::MAX_PARTS;
 use crate::input::has_timed_lines;
 use crate::parse::forms::content::{Content, LoggedText, Passage};
 use crate::parse::forms::psql_table;
-use crate::parse::wrapping::{prints_file, typed_command};
+use crate::parse::prompt::prints_file;
+use crate::parse::prompt::typed_command;
 use crate::parse::{columns, grave};
 
 const FORM: &str = "the output of a command";

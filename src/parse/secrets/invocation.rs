@@ -5,8 +5,8 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
+use crate::parse::prompt::typed_command;
 use crate::parse::secrets::command;
-use crate::parse::wrapping::typed_command;
 
 /// A word that is, or may be, an argument of a command.
 pub struct Argument {

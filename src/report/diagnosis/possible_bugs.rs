@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use crate::diagnosis::chain::Advice;
+use crate::model::action::Advice;
 use crate::report::document::{Document, Role};
 use crate::rules::possible_bugs::PossibleBug;
 

@@ -1,9 +1,10 @@
 //! A diagnosis for people: what is going on, its root cause and impact, what to do, and what proves it.
 
-use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength};
+use crate::diagnosis::chain::{ChainLink, Explanation, LinkStrength};
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible};
 use crate::logs::run::UNKNOWN_INFO;
 use crate::logs::timeline::LogEvent;
+use crate::model::action::Advice;
 use crate::report::check::help::add_help;
 use crate::report::diagnosis::order::{RankedFailure, kinds};
 use crate::report::diagnosis::quotation::cut;

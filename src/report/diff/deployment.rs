@@ -9,17 +9,6 @@ use crate::evidence::pins::Pinned;
 use crate::evidence::{Overlaid, Snapshot};
 use crate::rules::comparison::unparsed_files;
 
-impl std::fmt::Display for ClusterName {
-    fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match (&self.scope, &self.file) {
-            (Some(scope), Some(file)) => write!(formatter, "cluster {scope} in {file}"),
-            (Some(scope), None) => write!(formatter, "cluster {scope}"),
-            (None, Some(file)) => write!(formatter, "the cluster in {file}"),
-            (None, None) => formatter.write_str("the cluster"),
-        }
-    }
-}
-
 /// What changes and is no setting of Patroni.
 pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
     let newer = &after.snapshot;

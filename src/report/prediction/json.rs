@@ -8,8 +8,9 @@ use crate::decision::prediction::open::Dependency;
 use crate::decision::prediction::seen::Seen;
 use crate::decision::prediction::shutdown::LockIsFree;
 use crate::decision::prediction::trace::Trace;
-use crate::decision::prediction::{Gate, GateReport, GateVerdict, KnownBug, LogLine, Question, Verdict, Via};
-use crate::report::prediction::{BugRule, Report};
+use crate::decision::prediction::{Gate, GateReport, GateVerdict, LogLine, Question, Verdict, Via};
+use crate::report::known_bug::KnownBugDocument;
+use crate::report::prediction::Report;
 use crate::report::problems::{VoidedDocument, voided_json};
 use crate::words::gate::{self as gate_words, Count};
 use crate::words::{event as event_words, losses as losses_words, prediction as words, simulation, ways as ways_words};
@@ -204,24 +205,6 @@ struct AssumptionDocument {
     assumed: String,
     /// What happens if it is not so, when that differs.
     otherwise: Option<String>,
-}
-
-/// A known bug that explains an answer.
-#[derive(Serialize)]
-#[cfg_attr(feature = "internals", derive(schemars::JsonSchema))]
-pub struct KnownBugDocument<'a> {
-    code: &'a str,
-    slug: &'a str,
-    releases: String,
-    fixed_in: String,
-    reference: &'a str,
-}
-
-impl<'a> KnownBugDocument<'a> {
-    /// The bug with the rule on it.
-    pub fn of(bug: &KnownBug, BugRule { code, slug, reference, .. }: &'a BugRule) -> Self {
-        Self { code, slug, releases: words::affected(bug), fixed_in: bug.fixed_in.to_string(), reference }
-    }
 }
 
 #[derive(Serialize)]

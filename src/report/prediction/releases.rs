@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 
+use crate::analysis::{Analysis, AnalysisError};
 use crate::assessment::Answer;
 use crate::decision::prediction::evaluation::Outcome;
 use crate::decision::prediction::releases::{ReleaseChange, ReleaseGroup, across_releases};
@@ -11,6 +12,7 @@ use crate::evidence::node::Given;
 use crate::report::document::{Cell, Document};
 use crate::report::palette::Tone;
 use crate::words::cluster;
+use crate::words::prediction::{how_to_tell, missing};
 use crate::words::prediction::{outcome, ranges};
 
 /// Version of the JSON form; it grows when a field changes its meaning or goes.
@@ -170,4 +172,16 @@ fn change(change: &ReleaseChange) -> ChangeDocument {
         after: change.after.to_string(),
         behaviours: behaviours.collect(),
     }
+}
+
+/// Predicts what each release of Patroni would do in the place of the present one.
+pub fn predict_for_releases(analysis: &Analysis, question: &Question) -> Result<Report, AnalysisError> {
+    let cluster = analysis.cluster()?;
+    if let Some(lacking) = analysis.predict(question)?.depends_on.into_iter().next() {
+        return Err(AnalysisError::Undetermined {
+            fact: missing(&lacking.missing),
+            help: how_to_tell(&lacking.missing),
+        });
+    }
+    Ok(Report::of(cluster, question, analysis.given))
 }

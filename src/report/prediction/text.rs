@@ -11,7 +11,8 @@ use crate::decision::prediction::{GateVerdict, LogLine, Prediction, Question, Ve
 use crate::input::source_map::one_line;
 use crate::model::problem::VoidedGuarantee;
 use crate::report::document::Document;
-use crate::report::prediction::{BugRule, Report, options, stages, trace};
+use crate::report::known_bug::BugRule;
+use crate::report::prediction::{Report, options, stages, trace};
 use crate::report::problems::{add_findings, add_warnings};
 use crate::report::terminal::Detail;
 use crate::report::unknowns;

@@ -13,7 +13,7 @@ use crate::decision::quorum::situation::Situation;
 use crate::decision::quorum::{QuorumReport, Tolerance};
 use crate::evidence::lag::Lag;
 use crate::report::diff::json::StepDocument;
-use crate::report::prediction::BugRule;
+use crate::report::known_bug::BugRule;
 use crate::report::problems::{VoidedDocument, voided_json};
 use crate::report::quorum::members::MAXIMUM_CANDIDATES;
 use crate::words::consequence;

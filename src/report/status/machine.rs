@@ -11,7 +11,7 @@ use crate::model::time::format_time;
 use crate::model::truth::Truth;
 use crate::report::claims::ClaimDocument;
 use crate::report::coverage::{CoverageDocument, add_metrics, add_to_service};
-use crate::report::format::Format;
+use crate::report::format_names::Format;
 use crate::report::monitoring::{Metric, Service, command_label, group_label};
 use crate::report::problems::{FindingDocument, VoidedDocument, finding_json, voided_json};
 use crate::report::sites::{self, SiteDocument};

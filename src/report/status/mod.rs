@@ -14,7 +14,6 @@ use crate::assessment::claims::Claims;
 use crate::assessment::codes::State;
 use crate::assessment::condition::{Condition, Failure};
 use crate::assessment::{Answer, Assessment, ClusterFacts};
-use crate::decision::plan::rebuild::recovery::Timelines;
 use crate::decision::prediction::{Prediction, Verdict};
 use crate::decision::quorum::sites::SiteLosses;
 use crate::evidence::ClusterSnapshot;
@@ -69,7 +68,7 @@ pub struct Status {
     /// Whether that is so with one of the releases that the leader can run.
     pub may_refuse_named_candidates: bool,
     /// The earliest time that the backups can restore, in seconds since 1970.
-    restorable_since: Option<f64>,
+    pub(crate) restorable_since: Option<f64>,
     /// What a switchover rests on.
     pub(crate) claims: Claims,
     pub(crate) coverage: Coverage,
@@ -148,7 +147,7 @@ impl Status {
             may_refuse_named_candidates: false,
             findings,
             other_warnings: others.len(),
-            restorable_since: restorable_since(cluster),
+            restorable_since: None,
             claims: Claims::default(),
             coverage,
         }
@@ -223,14 +222,4 @@ impl Status {
 
 fn fact(facts: &[Known], topic: Topic) -> Option<&str> {
     Some(&facts.iter().find(|known| known.topic == topic)?.counts.as_ref()?.value)
-}
-
-fn restorable_since(cluster: &ClusterSnapshot) -> Option<f64> {
-    let catalog = cluster.listed_backups(None)?.catalog;
-    let is_foreign =
-        cluster.system_id().is_some_and(|own| !catalog.system_ids.is_empty() && !catalog.system_ids.contains(own));
-    Timelines::of(&catalog, &cluster.timeline_history(), cluster.leader_timeline())
-        .earliest()
-        .filter(|_| !is_foreign)?
-        .seconds()
 }

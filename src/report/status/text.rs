@@ -6,7 +6,7 @@ use crate::evidence::UNNAMED;
 use crate::evidence::overview::{Known, Topic};
 use crate::input::source_map::one_line;
 use crate::model::condition::HealthQuestion;
-use crate::model::restore_target::RestoreTarget;
+use crate::model::time::postgres_time;
 use crate::model::truth::Truth;
 use crate::report::check::help::{add_help, add_notes};
 use crate::report::coverage::add_to_document;
@@ -57,7 +57,7 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         out.gap();
         add_predictions(status, &mut out);
         if let Some(time) = status.restorable_since {
-            out.field("Restore", format!("The backups reach back to {}.", RestoreTarget::at(time)));
+            out.field("Restore", format!("The backups reach back to {}.", postgres_time((time * 1e6).round() as i64)));
         }
         if !status.incidents.is_empty() {
             out.gap();

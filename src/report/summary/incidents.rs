@@ -1,8 +1,9 @@
 //! What the first page of a report says about an incident.
 
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::{Advice, ChainLink, Explanation, LinkStrength, is_success};
+use crate::diagnosis::chain::{ChainLink, Explanation, LinkStrength, is_success};
 use crate::diagnosis::{Incident, Outcome};
+use crate::model::action::Advice;
 use crate::parse::log::Stamp;
 use crate::report::diagnosis::text::{period, quoted};
 use crate::report::diagnosis::{Report, repeats_a_finding};

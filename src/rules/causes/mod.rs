@@ -11,6 +11,7 @@ mod context;
 mod course;
 pub(crate) mod decisions;
 mod downtime;
+pub(crate) mod guarded_fixes;
 mod incidents;
 mod intervals;
 mod leader_changes;

@@ -3,8 +3,9 @@
 use crate::decision::plan::rebuild::recovery::{Timelines, segment_bytes};
 use crate::decision::plan::rebuild::request::RestoreRequest;
 use crate::decision::plan::rebuild::{Rebuild, RebuildWork, Restore};
+use crate::evidence::backups::ListedBackups;
 use crate::evidence::procedure_facts::last_leader;
-use crate::evidence::rebuild_facts::{Archiver, ListedBackups};
+use crate::evidence::rebuild_facts::Archiver;
 use crate::model::restore_target::RestoreTarget;
 use crate::model::time::human_duration;
 use crate::model::truth::Truth;

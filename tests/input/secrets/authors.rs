@@ -1,6 +1,6 @@
 //! What is shown of a log depends on who wrote the text, and is the same in a diagnosis, in `explain -` and in a capture.
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::input::RawFile;
 use patrolint::logs::message::masking::Redaction;
 use patrolint::logs::options::LogOptions;
@@ -31,7 +31,7 @@ fn captured(log: &str) -> String {
 /// The texts of all events, from which every report quotes.
 fn timeline(log: &str, redaction: Redaction) -> String {
     let logs = LogOptions { redaction, ..LogOptions::default() };
-    let report = Analysis::diagnose([File::new("pg1.log", log)], Options::default(), logs).expect("it is a log");
+    let report = loading::diagnose([File::new("pg1.log", log)], Options::default(), logs).expect("it is a log");
     let events = report.diagnosis.material.timeline.events.iter();
     events.map(|event| format!("{} {:?} {:?}\n", event.text, event.details, event.exceptions)).collect()
 }
@@ -306,7 +306,7 @@ fn a_capture_of_a_json_log_has_the_same_events() {
         let text = std::fs::read_to_string(format!("fixtures/application-logs/{name}")).expect("it exists");
         let text = if name.ends_with(".log") { in_json(&text) } else { text };
         let events = |log: &str| {
-            let report = Analysis::diagnose([File::new("pg1.log", log)], Options::default(), Default::default())
+            let report = loading::diagnose([File::new("pg1.log", log)], Options::default(), Default::default())
                 .expect("it is a log");
             report.diagnosis.material.timeline.events.iter().filter_map(|event| event.id).collect::<Vec<_>>()
         };

@@ -1,7 +1,9 @@
 //! What etcdctl, psql, patronictl and ZooKeeper's tools print, as tests/live/recorders/record_outputs.py has recorded it in fixtures/outputs.
 
 use patrolint::analysis::Analysis;
-use patrolint::report::format::{Format, Report};
+use patrolint::analysis::loading;
+use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::frame::CoveredReport;
 use patrolint::report::overview::Report as Clusters;
 use patrolint::report::terminal::{Detail, Look};
@@ -54,7 +56,7 @@ fn analysis(outputs: &[&Output]) -> Analysis {
         let topic = if output.command.contains("alarm") { "alarms" } else { "output" };
         File::new(format!("{index}-{topic}.txt"), output.text.clone())
     };
-    let analysis = Analysis::of(outputs.iter().enumerate().map(file), Options::default());
+    let analysis = loading::load(outputs.iter().enumerate().map(file), Options::default());
     analysis.unwrap_or_else(|error| panic!("{error}\n{}", describe(outputs)))
 }
 

@@ -1,5 +1,6 @@
 //! What the real programs write in their many forms is read to the same events.
 
+use patrolint::analysis::loading;
 use patrolint::logs::message::catalogue::EventClass;
 use patrolint::parse::log::Program;
 use serde_json::Value;
@@ -96,9 +97,8 @@ fn a_real_failover_has_three_programs_in_one_order() {
 fn prose_above_pasted_yaml_is_no_error() {
     let ticket = "Our leader changes every night, and we do not know why: nobody touches it.\n\nscope: demo\nname: pg1\n\
                   etcd3:\n  host: 10.0.0.9:2379\nrestapi:\n  listen: 0.0.0.0:8008\npostgresql:\n  data_dir: /data\n";
-    let analysis =
-        patrolint::analysis::Analysis::of([patrolint::File::new("ticket.txt", ticket)], patrolint::Options::default())
-            .expect("it has YAML");
+    let analysis = loading::load([patrolint::File::new("ticket.txt", ticket)], patrolint::Options::default())
+        .expect("it has YAML");
     assert_eq!(analysis.show().nodes.len(), 1);
     let findings = analysis.check().findings;
     assert!(!findings.iter().any(|finding| finding.slug.contains("yaml")), "{findings:#?}");

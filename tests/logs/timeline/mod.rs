@@ -10,7 +10,7 @@ mod writers;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
 use patrolint::logs::options::LogOptions;
 use patrolint::logs::timeline::LogEvent;
 use patrolint::report::diagnosis::Report;
@@ -34,7 +34,7 @@ fn names_in(folder: &str) -> Vec<String> {
 
 fn diagnose_with(files: &[(impl AsRef<str>, impl AsRef<str>)], logs: LogOptions) -> Report {
     let files = files.iter().map(|(name, text)| File::new(name.as_ref(), text.as_ref()));
-    Analysis::diagnose(files, Options::default(), logs).expect("there are logs")
+    loading::diagnose(files, Options::default(), logs).expect("there are logs")
 }
 
 fn diagnose(files: &[(impl AsRef<str>, impl AsRef<str>)]) -> Report {

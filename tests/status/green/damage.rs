@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use patrolint::Severity;
-use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
+use patrolint::analysis::selection::covered;
 use patrolint::assessment::codes::Exit;
 use patrolint::decision::prediction::Question;
 use patrolint::report::format::Report;
@@ -42,7 +43,7 @@ type Files = Vec<(String, Vec<u8>)>;
 /// For check, quorum and predict crash: whether the exit code is 0. With them, what the answers name as missing.
 fn judge(files: &Files) -> ([bool; 3], Vec<String>) {
     let files = files.iter().map(|(name, bytes)| File::new(name.clone(), bytes.clone()));
-    let Ok(analysis) = Analysis::of(files, Options::default()) else { return ([false; 3], Vec::new()) };
+    let Ok(analysis) = loading::load(files, Options::default()) else { return ([false; 3], Vec::new()) };
     let checked = analysis.check();
     let mut missing: Vec<String> = checked.unknown.iter().map(|rule| rule.code.to_string()).collect();
     missing.extend(analysis.coverage().layers.iter().map(|layer| format!("{layer:?}")));
@@ -51,7 +52,7 @@ fn judge(files: &Files) -> ([bool; 3], Vec<String>) {
         analysis.quorum().ok().map(|it| Report::Quorum(Box::new(it))),
         analysis.predict(&Question::crash()).ok().map(|it| Report::Prediction(Box::new(prediction::Report::new(it)))),
     ];
-    let is_green = |report| analysis.covered(report).assessment().exit(Some(Severity::Warning)) == Exit::Clean;
+    let is_green = |report| covered(&analysis, report).assessment().exit(Some(Severity::Warning)) == Exit::Clean;
     (reports.map(|report| report.is_some_and(is_green)), missing)
 }
 

@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 
 use patrolint::analysis::Analysis;
+use patrolint::analysis::loading;
+use patrolint::analysis::plan::plan_maintenance;
+use patrolint::analysis::selection::covered;
 use patrolint::assessment::codes::Exit;
 use patrolint::decision::api::{Kind, Request};
 use patrolint::decision::plan::action::Verb;
@@ -12,14 +15,15 @@ use patrolint::decision::prediction::{Question, Via};
 use patrolint::model::guarantee::Guarantee;
 use patrolint::model::problem::VoidedGuarantee;
 use patrolint::report::format::Report;
+use patrolint::report::format_names::Format;
 use patrolint::report::{overview, prediction};
 use patrolint::rules::example::examples;
 use patrolint::rules::registry::Registry;
-use patrolint::{AnalysisError, Detail, Format, Look};
+use patrolint::{AnalysisError, Detail, Look};
 
 /// The text of an answer whose exit code is 0.
 fn green(analysis: &Analysis, report: Result<Report<'_>, AnalysisError>) -> Option<String> {
-    let covered = analysis.covered(report.ok()?);
+    let covered = covered(&analysis, report.ok()?);
     let mut text = Vec::new();
     covered.write(Format::Text, Look::new(false, Some(10_000)), Detail::Full, &mut text).expect("it has a text");
     let text = String::from_utf8(text).expect("it is UTF-8").split_whitespace().collect::<Vec<_>>().join(" ");
@@ -38,7 +42,7 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
         });
         green(analysis, report)
     };
-    let plan = |goal| green(analysis, analysis.plan(&goal).map(|it| Report::Plan(Box::new(it))));
+    let plan = |goal| green(analysis, plan_maintenance(&analysis, &goal).map(|it| Report::Plan(Box::new(it))));
     let with = |answer: Option<String>, claim: &str| answer.filter(|text| text.contains(claim));
     let member = voided.member.clone();
     let claims = match voided.guarantee {
@@ -57,8 +61,9 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
         Guarantee::Candidate => {
             let request = Request { candidate: member.clone(), ..Request::default() };
             let leader = analysis.predict(&Question::crash()).ok().and_then(|it| it.leader);
-            let steps =
-                analysis.plan(&Goal::Reboot(leader.into_iter().collect())).ok().filter(|it| it.plan.obstacle.is_none());
+            let steps = plan_maintenance(&analysis, &Goal::Reboot(leader.into_iter().collect()))
+                .ok()
+                .filter(|it| it.plan.obstacle.is_none());
             let mut switchovers =
                 steps.into_iter().flat_map(|it| it.plan.steps).filter(|it| it.action.verb == Verb::Switchover);
             let chosen = switchovers.next().filter(|it| voided.denies(Guarantee::Candidate, &it.action.value));
@@ -89,7 +94,7 @@ fn no_command_states_what_a_finding_voids() {
     let (mut tried, mut wrong): (BTreeMap<Guarantee, usize>, Vec<String>) = Default::default();
     for rule in Registry::builtin().rules() {
         for example in examples(rule.markdown()).into_iter().filter(|example| example.is_bad) {
-            let analysis = Analysis::of_example(&example);
+            let analysis = loading::analyse(example.snapshot(), example.given);
             let voided = analysis.check().voided;
             assert_eq!(voided, analysis.voided(), "{}: check and the other commands disagree", rule.code());
             for voided in &voided {

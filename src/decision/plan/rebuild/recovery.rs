@@ -4,7 +4,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::evidence::rebuild_facts::HistoryLine;
+use crate::evidence::ClusterSnapshot;
+use crate::evidence::backups::HistoryLine;
 use crate::model::restore_target::RestoreTarget;
 use crate::model::truth::Truth;
 use crate::parse::backups::{ArchiveListing, Backup, Catalog, SegmentName};
@@ -189,4 +190,15 @@ impl<'a> Timelines<'a> {
 pub fn segment_bytes(backup: &Backup) -> Option<u64> {
     let (name, lsn) = (SegmentName::of(backup.first_segment.as_ref()?)?, backup.start_lsn?);
     [24].into_iter().chain(20..=30).map(|bits| 1 << bits).find(|bytes| name.start(*bytes) == lsn - lsn % bytes)
+}
+
+/// The earliest time that the backups of this cluster reach, in seconds since 1970.
+pub(crate) fn restorable_since(cluster: &ClusterSnapshot) -> Option<f64> {
+    let catalog = cluster.listed_backups(None)?.catalog;
+    let is_foreign =
+        cluster.system_id().is_some_and(|own| !catalog.system_ids.is_empty() && !catalog.system_ids.contains(own));
+    Timelines::of(&catalog, &cluster.timeline_history(), cluster.leader_timeline())
+        .earliest()
+        .filter(|_| !is_foreign)?
+        .seconds()
 }

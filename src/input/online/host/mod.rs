@@ -87,3 +87,8 @@ pub fn read(settings: NodeSettings) -> Vec<(&'static str, Result<Value, HostErro
     sections.insert(0, ("system", Ok(system)));
     sections
 }
+
+/// The names of the sections that a probe of this machine has.
+pub fn section_names() -> impl Iterator<Item = &'static str> {
+    SECTIONS.into_iter().map(|(name, _)| name)
+}

@@ -3,7 +3,6 @@
 //! All three restart PostgreSQL by themselves when a restart is pending, and the primary without a switchover.
 //! Source: `handlePatroniRestarts` of Crunchy Data 6.0 and Percona 3.0, and `restartInstances` of Zalando 2.0.
 
-use crate::parse::deployment::operator::reading::PARAMETER;
 use crate::parse::pod_owner::Operator;
 
 /// What one operator does. Settings are paths in the dynamic configuration, and fields are paths below `spec`.
@@ -128,3 +127,6 @@ impl OperatorFacts {
             .collect()
     }
 }
+
+/// What the name of a parameter begins with as a setting.
+pub(crate) const PARAMETER: &str = "postgresql.parameters.";

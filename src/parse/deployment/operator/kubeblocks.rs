@@ -2,7 +2,8 @@
 //!
 //! Source: kubeblocks-addons, addons/postgresql: scripts/generate_patroni_yaml.py and reloader/update-parameter.sh.
 
-use crate::parse::deployment::operator::reading::{PARAMETER, PARAMETERS, entries, entry, items, renamed};
+use crate::parse::deployment::operator::facts::PARAMETER;
+use crate::parse::deployment::operator::reading::{PARAMETERS, entries, entry, items, renamed};
 use crate::parse::deployment::operator::{Layout, Resource};
 use crate::parse::tree::{Entry, Node};
 

@@ -5,9 +5,8 @@
 
 use std::sync::LazyLock;
 
-use crate::parse::deployment::operator::reading::{
-    PARAMETER, PARAMETERS, entries, entry, integer, items, renamed, text,
-};
+use crate::parse::deployment::operator::facts::PARAMETER;
+use crate::parse::deployment::operator::reading::{PARAMETERS, entries, entry, integer, items, renamed, text};
 use crate::parse::deployment::operator::{Instances, Layout, Resource};
 use crate::parse::pod_owner::Operator;
 use crate::parse::tree::{Entry, Node, Value};

@@ -6,9 +6,6 @@ use crate::parse::tree::{Entry, Mapping, Node, Span, Style, Value};
 /// The path of PostgreSQL's parameters in the dynamic configuration.
 pub(super) const PARAMETERS: &[&str] = &["postgresql", "parameters"];
 
-/// What the name of a parameter begins with as a setting.
-pub(super) const PARAMETER: &str = "postgresql.parameters.";
-
 /// The path of `pg_hba` in the dynamic configuration.
 pub(super) const PG_HBA: &str = "postgresql.pg_hba";
 

@@ -2,9 +2,8 @@
 //!
 //! Source: StackGres, `PatroniConfigEndpoints`, `StackGresClusterSpec`, `PgConfigBlocklistValidator` and the definitions in crds.
 
-use crate::parse::deployment::operator::reading::{
-    PARAMETER, PARAMETERS, PG_HBA, derived, entries, entry, integer, renamed,
-};
+use crate::parse::deployment::operator::facts::PARAMETER;
+use crate::parse::deployment::operator::reading::{PARAMETERS, PG_HBA, derived, entries, entry, integer, renamed};
 use crate::parse::deployment::operator::{Layout, Resource};
 use crate::parse::tree::{Entry, Node, Value};
 

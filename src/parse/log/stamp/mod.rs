@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::Offset;
 
-pub(crate) use zone::abbreviation_minutes;
+use crate::model::time::offset_text;
 
 /// Microseconds in a second.
 pub const SECOND: i64 = 1_000_000;
@@ -174,12 +174,6 @@ impl fmt::Display for Stamp {
         };
         write!(formatter, "{}", self.civil().strftime(form))
     }
-}
-
-/// `+02:00`
-pub fn offset_text(seconds: i32) -> String {
-    let (sign, minutes) = (if seconds < 0 { '-' } else { '+' }, seconds.abs() / 60);
-    format!("{sign}{:02}:{:02}", minutes / 60, minutes % 60)
 }
 
 /// Every line needs this, and a calendar library checks more than is needed here. Years are counted from March.

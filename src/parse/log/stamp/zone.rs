@@ -1,5 +1,6 @@
 //! Time zones as logs write them.
 
+use crate::model::time::abbreviation_minutes;
 use crate::parse::log::level::Marker;
 
 /// Reads the zone that a text begins with: its offset in seconds if that is certain, and its length.
@@ -45,35 +46,4 @@ fn numeric(text: &str) -> Option<(i32, usize)> {
     let colon = usize::from(text[3..].starts_with(':'));
     let minutes = number(3 + colon).filter(|minutes| minutes % 15 == 0 && *minutes < 60);
     Some((sign * (hours * 60 + minutes.unwrap_or(0)) * 60, if minutes.is_some() { 5 + colon } else { 3 }))
-}
-
-/// The abbreviations of the time zone database that have one meaning. CST, IST and PST have several, so their offsets are inferred.
-pub(crate) fn abbreviation_minutes(name: &str) -> Option<i32> {
-    Some(match name {
-        "UTC" | "GMT" | "WET" => 0,
-        "CET" | "MET" | "WEST" | "BST" | "WAT" => 60,
-        "CEST" | "MEST" | "EET" | "SAST" | "CAT" => 120,
-        "EEST" | "MSK" | "EAT" | "IDT" => 180,
-        "PKT" => 300,
-        "WIB" => 420,
-        "HKT" | "AWST" | "WITA" | "SGT" => 480,
-        "JST" | "KST" | "WIT" => 540,
-        "ACST" => 570,
-        "AEST" => 600,
-        "ACDT" => 630,
-        "AEDT" => 660,
-        "NZST" => 720,
-        "NZDT" => 780,
-        "NDT" => -150,
-        "ADT" | "BRT" => -180,
-        "NST" => -210,
-        "EDT" | "AST" => -240,
-        "EST" | "CDT" => -300,
-        "MDT" => -360,
-        "MST" | "PDT" => -420,
-        "AKDT" => -480,
-        "AKST" => -540,
-        "HST" => -600,
-        _ => return None,
-    })
 }

@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use crate::diagnosis::Action;
-use crate::diagnosis::chain::{Advice, CandidateCause, ChainLink, Explanation, LinkStrength};
+use crate::diagnosis::chain::{CandidateCause, ChainLink, Explanation, LinkStrength};
+use crate::model::action::Advice;
 use crate::rules::causes::context::Subject;
 use crate::rules::causes::incidents::{MAX_CANDIDATES, MAX_COMMANDS, MAX_LINKS, Maker, add_new};
 use crate::rules::causes::intervals::is_series;

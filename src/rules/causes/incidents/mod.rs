@@ -7,11 +7,12 @@ pub(super) mod flapping;
 use std::collections::{BTreeSet, HashMap};
 
 use crate::diagnosis::cause::Cause;
-use crate::diagnosis::chain::{Advice, Explanation, LinkStrength};
+use crate::diagnosis::chain::{Explanation, LinkStrength};
 use crate::diagnosis::history::outages::Outage;
 use crate::diagnosis::ticket::Ticket;
 use crate::diagnosis::{Action, Check, Diagnosis, Incident, Open, Outcome, Possible};
 use crate::logs::material::in_order_of_time;
+use crate::model::action::Advice;
 use crate::parse::log::LogLevel;
 use crate::rules::causes::context::Context;
 use crate::rules::causes::linking::Graph;
