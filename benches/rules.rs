@@ -5,8 +5,8 @@
 use std::hint::black_box;
 use std::time::Instant;
 
-use patrolint::analysis::loading;
 use patrolint::{File, Options};
+use patrolint_incidents::loading;
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

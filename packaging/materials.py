@@ -29,9 +29,10 @@ checksums = {purl(name, version): checksum for name, version, checksum in locked
 # Unlike `cargo metadata`, the tree has nothing that only tests use.
 needs, above = {}, []
 for depth, name, version in re.findall(r'^(\d+)(\S+) v(\S+)', cargo('tree', '--edges=normal', '--prefix=depth', '--target', system), re.M):
-    above[int(depth):] = [purl(name, version)]
+    # The crates of the workspace are parts of the application.
+    above[int(depth):] = [purl('patrolint' if name.startswith('patrolint-') else name, version)]
     needs.setdefault(above[-1], set())
-    if len(above) > 1:
+    if len(above) > 1 and above[-2] != above[-1]:
         needs[above[-2]].add(above[-1])
 
 

@@ -28,113 +28,64 @@
     allow(dead_code, reason = "only the full program uses all of it")
 )]
 
-// The feature `internals` opens the layers to this package's own tests and benchmarks.
-#[cfg(feature = "internals")]
-pub mod analysis;
-#[cfg(feature = "internals")]
-pub mod assessment;
-#[cfg(all(feature = "internals", feature = "online"))]
-pub mod capture;
-#[cfg(all(feature = "internals", feature = "cli"))]
-pub mod cli;
-#[cfg(feature = "internals")]
-pub mod decision;
-#[cfg(feature = "internals")]
-pub mod deployment;
-#[cfg(feature = "internals")]
-pub mod diagnosis;
-#[cfg(feature = "internals")]
-pub mod editor;
-#[cfg(feature = "internals")]
-pub mod evidence;
-#[cfg(feature = "internals")]
-pub mod input;
-#[cfg(feature = "internals")]
-pub mod logs;
-#[cfg(feature = "internals")]
-pub mod model;
-#[cfg(feature = "internals")]
-pub mod parse;
-#[cfg(feature = "internals")]
-pub mod report;
-#[cfg(feature = "internals")]
-pub mod rules;
-#[cfg(feature = "internals")]
-pub mod words;
-
-#[cfg(not(feature = "internals"))]
-mod analysis;
-#[cfg(not(feature = "internals"))]
-mod assessment;
-#[cfg(all(not(feature = "internals"), feature = "online"))]
-mod capture;
-#[cfg(all(not(feature = "internals"), feature = "cli"))]
-mod cli;
-#[cfg(not(feature = "internals"))]
-mod decision;
-#[cfg(not(feature = "internals"))]
-mod deployment;
-#[cfg(not(feature = "internals"))]
-mod diagnosis;
-#[cfg(not(feature = "internals"))]
-mod editor;
-#[cfg(not(feature = "internals"))]
-mod evidence;
-#[cfg(not(feature = "internals"))]
-mod input;
-#[cfg(not(feature = "internals"))]
-mod logs;
-#[cfg(not(feature = "internals"))]
-mod model;
-#[cfg(not(feature = "internals"))]
-mod parse;
-#[cfg(not(feature = "internals"))]
-mod report;
-#[cfg(not(feature = "internals"))]
-mod rules;
-#[cfg(not(feature = "internals"))]
-mod words;
-
 mod api;
+#[cfg(feature = "cli")]
+mod cli;
 mod survey;
 
-pub use crate::analysis::{AnalysisError, File, Options, Selector};
+pub use patrolint_answer::document::terminal::{Detail, Look};
+pub use patrolint_answer::format::{Format, FormatError, UnknownFormat};
+/// ```
+/// use patrolint::Assumed;
+///
+/// assert!("pg2.lag=2MB".parse::<Assumed>().is_ok() && "pg2.lag=soon".parse::<Assumed>().is_err());
+/// ```
+pub use patrolint_evidence::assumed::Assumed;
+pub use patrolint_evidence::snapshot::node::Given;
+pub use patrolint_formats::input::files::InputError;
+/// ```
+/// use patrolint::{Analysis, File, Options};
+///
+/// let files = File::read(&["fixtures/captured/quorum-405-3n-nc1".to_owned()])?;
+/// assert_eq!(Analysis::of(files, Options::default())?.show().nodes.len(), 3);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+pub use patrolint_lint::analysis::File;
+pub use patrolint_lint::analysis::{AnalysisError, Options, Selector};
+pub use patrolint_model::postgresql::version::{PostgresVersion, PostgresVersionError};
+pub use patrolint_model::severity::Severity;
+pub use patrolint_model::version::{PatroniVersion, VersionError};
+pub use patrolint_output::catalogue::CatalogueEntry;
+
 pub use crate::api::answers::{
     Change, Check, Cluster, Configuration, Diagnosis, FaultTolerance, Finding, Incident, Incidents, Member, Overview,
     Voided,
 };
 pub use crate::api::report::{Coverage, Gap, Report};
 pub use crate::api::{Analysis, LogOptions};
-pub use crate::evidence::assumed::Assumed;
-pub use crate::evidence::node::Given;
-pub use crate::input::offline::InputError;
-pub use crate::model::postgresql::version::{PostgresVersion, PostgresVersionError};
-pub use crate::model::severity::Severity;
-pub use crate::model::version::{PatroniVersion, VersionError};
-pub use crate::report::catalogue::CatalogueEntry;
-pub use crate::report::format_names::Format;
-pub use crate::report::format_names::FormatError;
-pub use crate::report::format_names::UnknownFormat;
-pub use crate::report::terminal::{Detail, Look};
+// The tests compare the manual with the options.
+#[cfg(feature = "cli")]
+#[doc(hidden)]
+pub use crate::cli::CommandLine;
 pub use crate::survey::Survey;
 
 /// The questions of [`Analysis::predict`], and its answers.
 pub mod prediction {
     pub use crate::api::answers::{Prediction, Releases};
-    pub use crate::decision::api::{Kind, Request};
-    pub use crate::decision::prediction::event::Event;
-    pub use crate::decision::prediction::{Question, Verdict, Via};
+    pub use patrolint_decision::api::{Kind, Request};
+    pub use patrolint_decision::prediction::event::Event;
+    pub use patrolint_decision::prediction::{Question, Verdict, Via};
 }
 
 /// The goals of [`Analysis::plan`], and its answer.
 pub mod plan {
     pub use crate::api::answers::{Maintenance, Plan, Step, Unmet};
-    pub use crate::decision::plan::action::{Action, Verb};
-    pub use crate::decision::plan::goal::{DcsSection, Goal, PasswordRole};
-    pub use crate::decision::plan::rebuild::request::{RestoreRequest, TransferMode, UpgradeRequest};
-    pub use crate::decision::quorum::Site;
-    pub use crate::decision::quorum::situation::Mode;
-    pub use crate::model::restore_target::{RestoreTarget, RestoreTargetError, UnclearTime};
+    pub use patrolint_decision::quorum::Site;
+    pub use patrolint_decision::quorum::situation::Mode;
+    pub use patrolint_plans::plan::action::{Action, Verb};
+    pub use patrolint_plans::plan::goal::{DcsSection, Goal, PasswordRole};
+    pub use patrolint_plans::rebuild::request::{RestoreRequest, TransferMode, UpgradeRequest};
+    pub use patrolint_plans::restore::target::{RestoreTarget, RestoreTargetError, UnclearTime};
 }
 
 /// Runs the program with these arguments, the first of which is its name.

@@ -1,19 +1,22 @@
 //! All answers on one input in one report.
 
-use crate::analysis::diagnose::take_diagnosis;
-use crate::analysis::loading;
-use crate::analysis::selection::covered;
-use crate::analysis::status::status_of;
-use crate::analysis::{Analysis, AnalysisError, File, Options};
+use patrolint_answer::overview;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::prediction::{Question, Via};
+use patrolint_evidence::snapshot::Dcs;
+use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::status::questions::status_of;
+use patrolint_incidents::{diagnosis, loading};
+use patrolint_lint::analysis::{Analysis, AnalysisError, File, Options};
+use patrolint_lint::check;
+use patrolint_logs::options::LogOptions;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::prediction;
+use patrolint_output::report::{Chapter, Report};
+use patrolint_output::selection::covered;
+use patrolint_output::summary::Summary;
+
 use crate::api;
-use crate::decision::api::{Kind, Request};
-use crate::decision::prediction::{Question, Via};
-use crate::evidence::Dcs;
-use crate::logs::options::LogOptions;
-use crate::report::format::{Chapter, Report};
-use crate::report::frame::CoveredReport;
-use crate::report::summary::Summary;
-use crate::report::{check, diagnosis, overview, prediction};
 
 /// What `patrolint report` shows: the cluster, its incidents, its findings, a switchover, a crash of the leader, and its margins.
 ///
@@ -29,7 +32,7 @@ use crate::report::{check, diagnosis, overview, prediction};
 #[derive(Debug)]
 pub struct Survey {
     pub(crate) analysis: Option<Analysis>,
-    pub(crate) diagnosis: Option<diagnosis::Report>,
+    pub(crate) diagnosis: Option<diagnosis::report::Report>,
 }
 
 impl Survey {
@@ -45,7 +48,7 @@ impl Survey {
         Ok(Self::new(analysis, diagnosis))
     }
 
-    pub(crate) fn new(analysis: Analysis, mut diagnosis: diagnosis::Report) -> Self {
+    pub(crate) fn new(analysis: Analysis, mut diagnosis: diagnosis::report::Report) -> Self {
         diagnosis.has_timeline = true;
         let has_incidents = !diagnosis.diagnosis.incidents.is_empty();
         let has_own_gaps = diagnosis.has_unexplained_input() || !diagnosis.diagnosis.material.gaps().is_empty();
@@ -61,10 +64,10 @@ impl Survey {
     }
 
     /// A caller that needs the report only once can move the diagnosis into it, which saves a large copy.
-    pub(crate) fn covered_report_with(&self, diagnosis: Option<diagnosis::Report>) -> CoveredReport<'_> {
+    pub(crate) fn covered_report_with(&self, diagnosis: Option<diagnosis::report::Report>) -> CoveredReport<'_> {
         let report = self.report_with(diagnosis);
         let mut covered = match &self.analysis {
-            Some(analysis) => covered(&analysis, report),
+            Some(analysis) => covered(analysis, report),
             None => CoveredReport::without_snapshot(report),
         };
         let Report::Chapters(chapters) = &covered.report else { return covered };
@@ -73,7 +76,7 @@ impl Survey {
         let diagnosis = reports.clone().find_map(|it| if let Report::Diagnosis(it) = it { Some(&**it) } else { None });
         let status = match (&self.analysis, findings) {
             (Some(analysis), Some(findings)) if reports.any(|it| matches!(it, Report::Overview(_))) => {
-                status_of(&analysis, findings).ok()
+                status_of(analysis, findings).ok()
             }
             _ => None,
         };
@@ -85,7 +88,7 @@ impl Survey {
     }
 
     /// A chapter for each question; one that has no answer names the reason.
-    fn report_with(&self, diagnosis: Option<diagnosis::Report>) -> Report<'_> {
+    fn report_with(&self, diagnosis: Option<diagnosis::report::Report>) -> Report<'_> {
         let chapter = |name, title, report: Result<_, AnalysisError>| Chapter {
             name,
             title,

@@ -68,7 +68,7 @@ def pages() -> Iterator[Page]:
     yield 0, 'causes/index.md', '# Known causes\n\n' + ''.join(f'- [{code}]({code}.md) {text.splitlines()[0]}\n' for code, text in causes)
     for code, text in causes:
         yield 1, f'causes/{code}.md', f'# {code} {examples.readable(text, {})}'
-    messages = (ROOT / 'src/logs/message/explained.md').read_text().replace('{}', '…')
+    messages = (ROOT / 'crates/logs/src/message/explained.md').read_text().replace('{}', '…')
     messages = re.sub('^## .*', lambda it: '#' + html.escape(it[0]), messages, flags=re.M)
     yield 0, 'messages.md', re.sub(r'PT[LB]\d{3}', r'[\g<0>](rules/\g<0>.md)', messages)
 

@@ -2,17 +2,21 @@
 
 use std::collections::BTreeMap;
 
+use patrolint_decision::prediction::Verdict;
+use patrolint_evidence::overview;
+use patrolint_evidence::overview::{Known, Topic};
+use patrolint_formats::log::Stamp;
+use patrolint_incidents::diagnosis;
+use patrolint_incidents::diagnosis::chain::Explanation;
+use patrolint_lint::check;
+use patrolint_model::problem::{Problem, VoidedGuarantee};
+use patrolint_model::severity::Severity;
+use patrolint_model::version::PatroniVersion;
+use patrolint_output::prediction::releases;
+use patrolint_plans::plan::action::Action;
+use patrolint_plans::{diff, plan};
+
 use crate::api::report::Report;
-use crate::decision::plan::action::Action;
-use crate::decision::prediction::Verdict;
-use crate::diagnosis::chain::Explanation;
-use crate::evidence::overview::{self, Known, Topic};
-use crate::model::problem::{Problem, VoidedGuarantee};
-use crate::model::severity::Severity;
-use crate::model::version::PatroniVersion;
-use crate::parse::log::Stamp;
-use crate::report::prediction::releases;
-use crate::report::{check, diagnosis, diff, plan};
 
 /// The answer of [`Analysis::check`](crate::Analysis::check).
 #[derive(Debug)]
@@ -149,7 +153,7 @@ pub struct Step {
 }
 
 impl Plan {
-    pub(super) fn of(report: &plan::Report) -> Self {
+    pub(super) fn of(report: &plan::report::Report) -> Self {
         let steps = report.plan.steps.iter().map(|step| Step {
             action: step.action.clone(),
             awaited: step.awaited.iter().map(ToString::to_string).collect(),
@@ -289,7 +293,7 @@ pub struct Incident {
 }
 
 impl Diagnosis {
-    pub(super) fn of(report: &diagnosis::Report) -> Self {
+    pub(super) fn of(report: &diagnosis::report::Report) -> Self {
         let incidents = report.diagnosis.incidents.iter().zip(&report.explanations);
         let incidents = incidents.map(|(incident, explanation)| Incident::of(incident, explanation));
         Self { incidents: incidents.collect(), leader: report.diagnosis.leader.clone() }
@@ -297,7 +301,7 @@ impl Diagnosis {
 }
 
 impl Incident {
-    fn of(incident: &crate::diagnosis::Incident, explanation: &Explanation) -> Self {
+    fn of(incident: &patrolint_incidents::diagnosis::Incident, explanation: &Explanation) -> Self {
         Self {
             time: incident.time.map(Stamp::iso),
             is_ongoing: explanation.is_ongoing,

@@ -6,28 +6,30 @@ pub mod report;
 use std::fmt::Display;
 use std::str::FromStr;
 
-use crate::analysis::change::diff_of;
-use crate::analysis::loading;
-use crate::analysis::plan::check_plan;
-use crate::analysis::plan::plan_maintenance;
-use crate::analysis::plan::unmet;
-use crate::analysis::selection::covered;
-use crate::analysis::{self, AnalysisError, File, Options};
+use patrolint_answer::overview;
+use patrolint_decision::prediction::Question;
+use patrolint_evidence::assumed::Assumed;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis;
+use patrolint_lint::analysis::{AnalysisError, File, Options};
+use patrolint_logs::message::masking::Redaction;
+use patrolint_logs::options;
+use patrolint_output::catalogue::CatalogueEntry;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::prediction;
+use patrolint_output::prediction::releases::predict_for_releases;
+use patrolint_output::report::Report as Content;
+use patrolint_output::selection::covered;
+use patrolint_plans::diff::comparison::diff_of;
+use patrolint_plans::plan;
+use patrolint_plans::plan::condition::Condition;
+use patrolint_plans::plan::goal::Goal;
+use patrolint_plans::planner::{check_plan, plan_maintenance, unmet};
+
 use crate::api::answers::{
     Change, Check, Configuration, FaultTolerance, Incidents, Maintenance, Overview, Prediction, Releases, Unmet,
 };
 use crate::api::report::{Coverage, Report};
-use crate::decision::plan::condition::Condition;
-use crate::decision::plan::goal::Goal;
-use crate::decision::prediction::Question;
-use crate::evidence::assumed::Assumed;
-use crate::logs::message::masking::Redaction;
-use crate::logs::options;
-use crate::report::catalogue::CatalogueEntry;
-use crate::report::format::Report as Content;
-use crate::report::frame::CoveredReport;
-use crate::report::prediction::releases::predict_for_releases;
-use crate::report::{overview, plan, prediction};
 
 /// What a set of files states about clusters and their nodes.
 ///
@@ -282,7 +284,7 @@ impl Analysis {
         }
     }
 
-    fn maintenance(&self, planned: plan::Report) -> Maintenance<'_> {
+    fn maintenance(&self, planned: plan::report::Report) -> Maintenance<'_> {
         Maintenance { plan: answers::Plan::of(&planned), report: self.report(Content::Plan(Box::new(planned))) }
     }
 }

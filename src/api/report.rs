@@ -2,11 +2,10 @@
 
 use std::io::Write;
 
-use crate::evidence::coverage;
-use crate::report::format_names::Format;
-use crate::report::format_names::FormatError;
-use crate::report::frame::CoveredReport;
-use crate::report::terminal::{Detail, Look};
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format::{Format, FormatError};
+use patrolint_evidence::coverage;
+use patrolint_output::frame::CoveredReport;
 
 /// The whole of an answer, as the program prints it. [`Format::Json`] has all its details, and a schema.
 #[derive(Debug)]

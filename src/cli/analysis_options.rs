@@ -2,12 +2,13 @@
 
 use clap::Args;
 
+use patrolint_evidence::snapshot::node::Given;
+
 use crate::cli::Failure;
 use crate::cli::input_options::{InputOptions, PostgresOption, TimeOption};
 use crate::cli::judge::Judge;
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::settings_options::{Found, SettingsOptions};
-use crate::evidence::node::Given;
 
 /// The options that `predict`, `plan`, `quorum` and `show cluster` share with `check`.
 #[derive(Clone, Debug, Args)]

@@ -2,13 +2,15 @@
 
 use clap::Args;
 
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_lint::findings::suppression::baseline::Baseline;
+
+use crate::cli::Failure;
 use crate::cli::check::CheckedOptions;
 use crate::cli::output_options::FileOption;
 use crate::cli::rule_options::SelectOptions;
 use crate::cli::settings_options::real_folder;
-use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
-use crate::rules::baseline::Baseline;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

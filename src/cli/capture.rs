@@ -4,15 +4,16 @@ use std::io::{self, IsTerminal, Write};
 
 use clap::Args;
 
-use crate::capture::{Picture, bundle};
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::saved_output;
+use patrolint_formats::input;
+use patrolint_live::capture::{Picture, bundle};
+use patrolint_logs::options::TimeBound;
+
 use crate::cli::configuration_options::ConfigurationOptions;
-use crate::cli::files;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::ticket_options::Access;
-use crate::cli::{Exit, Failure};
-use crate::evidence::saved_output;
-use crate::input::offline;
-use crate::logs::options::TimeBound;
+use crate::cli::{Failure, files};
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -57,7 +58,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     let mut picture = arguments.online.hosts.collect(&access, arguments.since)?;
     if let Some(folder) = &arguments.include_logs {
-        let mut logs = offline::read_available(std::slice::from_ref(folder))?;
+        let mut logs = input::files::read_available(std::slice::from_ref(folder))?;
         saved_output::remove(&mut logs);
         for line in picture.add_logs(folder, logs) {
             let _ = writeln!(io::stderr(), "{line}");

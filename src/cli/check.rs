@@ -6,8 +6,9 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::analysis::Analysis;
-use crate::analysis::selection::covered;
+use patrolint_lint::analysis::Analysis;
+use patrolint_output::selection::covered;
+
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fix_options::{Change, FixOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
@@ -19,18 +20,20 @@ use crate::cli::selection::Selection;
 use crate::cli::settings_options::read_baseline;
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
-use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
-use crate::input::offline::Entries;
-use crate::input::offline::checkout::Checkout;
-use crate::input::offline::revision::Past;
-use crate::model::severity::Severity;
-use crate::report::format::Report;
-use crate::report::format_names::Format;
-use crate::report::monitoring::{Metric, cluster_state, command_label};
-use crate::report::terminal::printable;
-use crate::rules::baseline::Baseline;
-use crate::words::phrase::counted;
+use patrolint_answer::document::terminal::printable;
+use patrolint_answer::format::Format;
+use patrolint_answer::monitoring::{Metric, cluster_state, command_label};
+use patrolint_answer::phrase::counted;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::input::files::Entries;
+use patrolint_formats::input::files::checkout::Checkout;
+use patrolint_formats::input::files::revision::Past;
+use patrolint_lint::findings::suppression::baseline::Baseline;
+use patrolint_model::severity::Severity;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_all_but_yaml))]

@@ -3,8 +3,10 @@
 use clap::{Args, CommandFactory};
 use clap_complete::Shell;
 
+use patrolint_answer::verdict::codes::Exit;
+
 use crate::cli::output_options::FileOption;
-use crate::cli::{CommandLine, Exit, Failure};
+use crate::cli::{CommandLine, Failure};
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -6,22 +6,27 @@ use std::io::{self, Write};
 
 use clap::Args;
 
+use patrolint_evidence::node_configuration::NodeConfiguration;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::overlay::Overlaid;
+use patrolint_evidence::snapshot::{LocalConfiguration, Snapshot};
+
 use crate::cli::Failure;
-use crate::evidence::node::Given;
-use crate::evidence::node_configuration::NodeConfiguration;
-use crate::evidence::{LocalConfiguration, Overlaid, Snapshot};
 #[cfg(feature = "online")]
-use crate::input::RawFile;
-use crate::input::offline;
+use patrolint_formats::input::RawFile;
+use patrolint_formats::input::files;
+use patrolint_formats::input::text;
+use patrolint_formats::input::text::TextEncoding;
 #[cfg(feature = "online")]
-use crate::input::online::discovery::{self, DaemonEnvironment};
-use crate::input::source_map::SourceMap;
-use crate::input::text::{self, TextEncoding};
+use patrolint_live::client::discovery;
 #[cfg(feature = "online")]
-use crate::model::config::connection;
-use crate::model::config::effective::Environment;
-use crate::model::version::PatroniVersion;
-use crate::parse::tree::{Mapping, Node};
+use patrolint_live::client::discovery::DaemonEnvironment;
+#[cfg(feature = "online")]
+use patrolint_live::connection;
+use patrolint_model::config::effective::Environment;
+use patrolint_model::source_map::SourceMap;
+use patrolint_model::syntax::tree::{Mapping, Node};
+use patrolint_model::version::PatroniVersion;
 
 /// Options of the commands that read the configurations of nodes.
 #[derive(Clone, Debug, Args)]
@@ -63,7 +68,7 @@ impl ConfigurationOptions {
             return Ok(self.clone());
         }
         let found = discovery::discover()?;
-        let _ = writeln!(io::stderr(), "using {}", super::printable(&found.to_string()));
+        let _ = writeln!(io::stderr(), "using {}", patrolint_answer::document::terminal::printable(&found.to_string()));
         Ok(Self {
             config: found.path,
             env_file: None,
@@ -159,7 +164,7 @@ impl ConfigurationOptions {
     /// The user's or the environment's: a file cannot be read.
     #[cfg(feature = "online")]
     pub fn read(&self) -> Result<(Vec<RawFile>, Option<Environment>), Failure> {
-        let mut files = self.config.as_deref().map(offline::read_configuration).transpose()?.unwrap_or_default();
+        let mut files = self.config.as_deref().map(files::read_configuration).transpose()?.unwrap_or_default();
         if self.skips_broken_lines {
             files = files.iter().map(connection::readable_part).collect();
         }
@@ -313,7 +318,7 @@ fn with_environment(
 
 fn read_environment(sources: &mut SourceMap, name: &str) -> Result<Environment, Failure> {
     let mut text = String::new();
-    for file in offline::read_all(std::slice::from_ref(&name.to_owned()))? {
+    for file in files::read_all(std::slice::from_ref(&name.to_owned()))? {
         let decoded = text::decode(&file.bytes);
         // A password in a guessed encoding would be another password.
         if matches!(decoded.encoding, TextEncoding::Guessed(_)) {
@@ -396,6 +401,6 @@ fn together(sources: &mut SourceMap, mut files: Vec<LocalConfiguration>, path: &
 }
 
 fn read_directory(snapshot: &mut Snapshot, path: &str) -> Result<Vec<LocalConfiguration>, Failure> {
-    let files = offline::read_configuration(path)?;
+    let files = files::read_configuration(path)?;
     Ok(files.into_iter().map(|file| snapshot.read_configuration(file)).collect())
 }

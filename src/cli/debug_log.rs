@@ -1,4 +1,6 @@
 //! The debug log: what a maintainer needs when a user reports a wrong answer. `PATROLINT_LOG` turns it on.
+//!
+//! Each event names its target, such as `patrolint::rules`, because the manual lists these and they must outlast a move of the code.
 
 use std::io::{self, Write};
 
@@ -7,9 +9,10 @@ use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::{Layer, filter};
 
+use patrolint_answer::document::terminal::printable;
+use patrolint_model::secrets::prose;
+
 use crate::cli::Failure;
-use crate::parse::secrets::prose;
-use crate::report::terminal::printable;
 
 const VARIABLE: &str = "PATROLINT_LOG";
 
@@ -22,7 +25,7 @@ pub fn start() {
             .warn();
     };
     // The client libraries log whole requests, with their credentials.
-    let is_own = filter::filter_fn(|event| event.target().starts_with("patrolint::"));
+    let is_own = filter::filter_fn(|event| event.target().starts_with("patrolint"));
     let lines = tracing_subscriber::fmt::layer().without_time().with_writer(|| MaskedStderr);
     let subscriber = tracing_subscriber::registry().with(lines.with_filter(targets).with_filter(is_own));
     // A program that calls `patrolint::run` may have a subscriber of its own, which then stays.

@@ -6,8 +6,9 @@ use std::path::Path;
 use clap::builder::{StringValueParser, TypedValueParser};
 use clap::{Arg, Command};
 
+use patrolint_answer::format::Format;
+
 use crate::cli::Failure;
-use crate::report::format_names::Format;
 
 /// `.xml` is missing because it could be JUnit or Checkstyle.
 const EXTENSIONS: [(&[&str], Format); 10] = [

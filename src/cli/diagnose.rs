@@ -5,26 +5,27 @@ mod live;
 
 use clap::{Args, ValueEnum};
 
-use crate::analysis::diagnose::take_diagnosis;
-use crate::analysis::loading;
 #[cfg(feature = "online")]
 use crate::cli::diagnose::live::LiveOptions;
+use patrolint_answer::phrase::counted;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::{RawFile, Unread, files};
+use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::loading;
+use patrolint_logs::message::masking::Redaction;
+use patrolint_logs::options::{LogOptions, TimeBound};
+use patrolint_model::source_map::one_line;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 use crate::cli::files::leave_out_standard_output;
 use crate::cli::input_options::{ClusterChoice, PostgresOption, TimeOption};
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::what_if_options::SetOption;
-use crate::cli::{Exit, Failure};
-use crate::evidence::node::Given;
-use crate::input::offline;
-use crate::input::source_map::one_line;
-use crate::input::{RawFile, Unread};
-use crate::logs::message::masking::Redaction;
-use crate::logs::options::{LogOptions, TimeBound};
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::words::phrase::counted;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -108,15 +109,15 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         RedactOption::Strict => Redaction::Strict,
     };
     let logs = LogOptions { since, until: arguments.until, redaction };
-    let mut files = offline::read(&arguments.paths)?;
+    let mut files = files::read(&arguments.paths)?;
     leave_out_standard_output(&mut files);
     #[cfg(feature = "online")]
     if let (None, Some(path)) = (&captured, arguments.live.configuration.path()) {
-        files.extend(offline::read_configuration(path)?);
+        files.extend(files::read_configuration(path)?);
     }
     #[cfg(feature = "online")]
     let live_configuration =
-        arguments.live.configuration.path().filter(|_| captured.is_some()).map(crate::parse::shell::quoted);
+        arguments.live.configuration.path().filter(|_| captured.is_some()).map(patrolint_model::syntax::shell::quoted);
     #[cfg(not(feature = "online"))]
     let (live_configuration, context) = (None, None);
     #[cfg(feature = "online")]

@@ -4,8 +4,9 @@ mod checkouts;
 
 use clap::Args;
 
-use crate::analysis::change::compared;
-use crate::analysis::loading;
+use patrolint_incidents::loading;
+use patrolint_plans::diff::comparison::compared;
+
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::diff::checkouts::{Checkouts, is_revision};
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, TimeOption};
@@ -16,21 +17,25 @@ use crate::cli::rule_options::{FailOnOption, RuleOptions};
 use crate::cli::selection::Selection;
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
-use crate::cli::{Exit, Failure};
-use crate::evidence::node::Given;
-use crate::evidence::{ClusterSnapshot, Dcs, LocalConfiguration, Overlaid, Snapshot};
-use crate::input::offline;
-use crate::input::source_map::SourceId;
-use crate::model::config::edit::{Edits, edited};
-use crate::model::disclosure::content_of_setting;
-use crate::parse::secrets::{self, Content};
-use crate::parse::shell::quoted;
-use crate::parse::tree::{Node, Value};
-use crate::parse::yaml;
-use crate::report::diff;
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::rules::settings::Settings;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::overlay::Overlaid;
+use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, LocalConfiguration, Snapshot};
+use patrolint_formats::input::files;
+use patrolint_lint::settings::Settings;
+use patrolint_model::config::edit::{Edits, edited};
+use patrolint_model::disclosure::content_of_setting;
+use patrolint_model::secrets;
+use patrolint_model::secrets::Content;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::shell::quoted;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::syntax::yaml;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_plans::diff;
+
+use crate::cli::Failure;
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -332,7 +337,7 @@ fn masked(pair: &str, content: impl Fn(&str) -> Content) -> String {
 }
 
 fn read_yaml(path: &str) -> Result<Node, Failure> {
-    let files = offline::read_configuration(path)?;
+    let files = files::read_configuration(path)?;
     let [file] = files.as_slice() else { return Err(Failure::new(format!("cannot read {path}: it is a directory"))) };
     let source = SourceId(u32::MAX);
     let tree = yaml::decode(source, &file.bytes).and_then(|text| yaml::parse(source, text));

@@ -7,9 +7,10 @@ use std::path::Path;
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::Value;
 
+use patrolint_formats::own_output::{OwnOutput, is_early_stub, recognise};
+use patrolint_plans::script::file::ScriptFile;
+
 use crate::cli::rule_template::is_unedited_page;
-use crate::parse::own_output::{OwnOutput, is_early_stub, recognise};
-use crate::report::plan::script_file::ScriptFile;
 
 /// No more of a file is read. Only the JSON Lines of a fleet are larger, and each of their lines has the mark.
 const MAX_BYTES: u64 = 256 << 20;

@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::{fs, io};
 
+use patrolint_answer::phrase::listed;
+use patrolint_formats::input::files;
+use patrolint_plans::script::file::{PROGRESS_SUFFIX, ScriptFile};
+
 use crate::cli::Failure;
 use crate::cli::earlier_output::{EarlierOutput, SavedPlan};
 use crate::cli::files::{copy_to_new_file, has_content};
-use crate::input::offline;
-use crate::report::plan::script_file::{PROGRESS_SUFFIX, ScriptFile};
-use crate::words::phrase::listed;
 
 const NO_SUCCESSOR: &str = "this run made no plan with steps";
 
@@ -103,7 +104,7 @@ impl<'a> EarlierPlan<'a> {
     fn remove_progress(&self) -> Result<(), Failure> {
         for file in self.replacements.iter().filter_map(Replacement::progress_file) {
             fs::remove_file(&file)
-                .map_err(|error| Failure::new(format!("cannot remove {file}: {}", offline::reason(&error))))?;
+                .map_err(|error| Failure::new(format!("cannot remove {file}: {}", files::reason(&error))))?;
         }
         Ok(())
     }
@@ -180,7 +181,7 @@ fn name_aside(file: &str, label: &str) -> String {
 /// The old file stays until it is replaced, so that its successor gets its owner and its mode.
 fn copy(file: &str, new_name: &str) -> Result<(), Failure> {
     copy_to_new_file(file, new_name).map_err(|error| {
-        Failure::new(format!("cannot move {file} to {new_name}: {}", offline::reason(&error)))
+        Failure::new(format!("cannot move {file} to {new_name}: {}", files::reason(&error)))
             .with_help("choose another name for the output; patrolint has not changed the earlier plan")
     })
 }
@@ -195,5 +196,5 @@ fn exists(name: &str) -> bool {
 }
 
 fn unreadable(file: &str, error: &io::Error) -> Failure {
-    Failure::new(format!("cannot read {file}: {}", offline::reason(error)))
+    Failure::new(format!("cannot read {file}: {}", files::reason(error)))
 }

@@ -1,23 +1,31 @@
 //! `patrolint explain`
 
+mod glossary;
+
 use std::io;
 use std::path::Path;
 
 use clap::Args;
 
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_formats::input::text;
+use patrolint_formats::log;
+use patrolint_formats::log::Program;
+use patrolint_incidents::causes::pages::CausePages;
+use patrolint_incidents::message;
+use patrolint_lint::keys;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::pages::shown_examples;
+use patrolint_logs::message::Message;
+use patrolint_logs::message::matcher::KnownMessage;
+use patrolint_model::syntax::shell::quoted;
+use patrolint_output::catalogue;
+use patrolint_output::catalogue::{CatalogueEntry, page};
+
+use crate::cli::Failure;
 use crate::cli::output_options::{ColorOption, FileOption};
 use crate::cli::rule_options::RuleOptions;
-use crate::cli::{Exit, Failure};
-use crate::input::text;
-use crate::logs::message::Message;
-use crate::logs::message::matcher::KnownMessage;
-use crate::parse::log::{self, Program};
-use crate::parse::shell::quoted;
-use crate::report::catalogue::CatalogueEntry;
-use crate::report::terminal::{Detail, Look};
-use crate::report::{catalogue, glossary, key_page, message, page, rule_examples};
-use crate::rules::causes::pages::CausePages;
-use crate::rules::registry::Registry;
 
 #[derive(Debug, Args)]
 #[command(arg_required_else_help = true)]
@@ -59,7 +67,7 @@ fn explanation(arguments: &Arguments, asked: &str, look: Look) -> Result<Vec<u8>
     let detail = if arguments.verbose { Detail::Full } else { Detail::Usual };
     let term = glossary::explain(asked, look);
     if let Some(rule) = registry.find(asked) {
-        let markdown = rule_examples::page_for_readers(&registry, rule, look, detail);
+        let markdown = shown_examples::page_for_readers(&registry, rule, look, detail);
         return Ok(written(|out| page::write(&CatalogueEntry::of(rule), &markdown, look, out)));
     }
     if asked.contains(char::is_whitespace) {
@@ -74,7 +82,7 @@ fn explanation(arguments: &Arguments, asked: &str, look: Look) -> Result<Vec<u8>
         return Ok(glossary::index(look).into_bytes());
     }
     // One word can be several things, as `watchdog` is a term and a key.
-    let key = key_page::explain(asked, &registry, look, detail);
+    let key = keys::page::explain(asked, &registry, look, detail);
     let mut parts: Vec<Vec<u8>> = term.into_iter().chain(key).map(String::into_bytes).collect();
     if let Some(cause) = causes.find(asked) {
         parts.push(written(|out| page::write(&CatalogueEntry::of_cause(cause), &cause.markdown, look, out)));
@@ -133,7 +141,7 @@ fn unknown_word(registry: &Registry, causes: &CausePages, asked: &str) -> Failur
     let rules = registry.rules().iter().flat_map(|rule| [rule.code(), rule.slug()]);
     let causes = causes.all().flat_map(|cause| [cause.front.code.as_str(), cause.front.slug.as_str()]);
     let names =
-        key_page::names().chain(glossary::names().map(str::to_owned)).chain(rules.chain(causes).map(str::to_owned));
+        keys::page::names().chain(glossary::names().map(str::to_owned)).chain(rules.chain(causes).map(str::to_owned));
     failure.with_help(format!(
         "{}`patrolint rules WORD` searches the rules\n`patrolint explain glossary` lists the terms",
         suggestion(asked, names)

@@ -7,7 +7,7 @@ use std::io::{self, Read, Seek, Write};
 use std::os::{fd::AsFd, unix::fs::MetadataExt, unix::fs::fchown};
 use std::path::Path;
 
-use crate::input::RawFile;
+use patrolint_formats::input::RawFile;
 
 const IS_LINK: &str = "it is a symbolic link; name the file that it leads to";
 

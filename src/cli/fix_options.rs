@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use clap::Args;
 use similar::{DiffTag, TextDiff};
 
-use crate::analysis::Analysis;
+use patrolint_formats::input::{files, text};
+use patrolint_lint::analysis::Analysis;
+use patrolint_model::bounds::MAX_FILE_BYTES;
+use patrolint_model::problem::Problem;
+use patrolint_model::source_map::{SourceId, one_line};
+use patrolint_model::syntax::edit;
+use patrolint_model::syntax::edit::{Fix, Rewritten};
+
 use crate::cli::Failure;
 use crate::cli::files::{leaves_named_folders, rewrite};
-use crate::input::bounds::MAX_FILE_BYTES;
-use crate::input::source_map::{SourceId, one_line};
-use crate::input::{offline, text};
-use crate::model::problem::Problem;
-use crate::parse::edit::{self, Fix, Rewritten};
 
 /// The lines around a change, as in `diff -u`.
 const CONTEXT_LINES: usize = 3;
@@ -64,7 +66,7 @@ impl FixOptions {
         let change = |(id, fixes): (SourceId, Vec<&Fix>)| {
             let name = sources.get(id).name.clone();
             let rewritten = edit::apply(sources, id, &fixes)?;
-            let before = offline::read_regular(&name, MAX_FILE_BYTES).ok()?;
+            let before = files::read_regular(&name, MAX_FILE_BYTES).ok()?;
             // A byte order mark is no part of the text, and stays.
             let (mark, text) = text::split_mark(&before);
             let with_mark = || Some([mark, rewritten.of_file(text)?].concat());

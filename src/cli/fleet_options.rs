@@ -8,23 +8,27 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use rayon::prelude::*;
 
-use crate::analysis::Analysis;
+use patrolint_answer::document::terminal::Detail;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::saved_output;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::fleet::cut;
+use patrolint_formats::input::files::fleet;
+use patrolint_formats::input::files::fleet::Piece;
+use patrolint_formats::input::{RawFile, files};
+use patrolint_lint::analysis::Analysis;
+use patrolint_lint::findings::TOGETHER;
+use patrolint_model::severity::Severity;
+use patrolint_output::fleet::Summary;
+use patrolint_output::fleet::line::{Line, Subject};
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 use crate::cli::earlier_output::holds_answer;
 use crate::cli::files::is_standard_output;
 use crate::cli::input_options::InputOptions;
 use crate::cli::output_options::OutputOptions;
-use crate::cli::{Exit, Failure};
-use crate::evidence::{Snapshot, saved_output};
-use crate::input::offline::fleet::{self, Piece};
-use crate::input::{RawFile, offline};
-use crate::model::severity::Severity;
-use crate::parse::fleet::cut;
-use crate::report::fleet::Summary;
-use crate::report::fleet::line::{Line, Subject};
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::report::terminal::Detail;
-use crate::rules::TOGETHER;
 
 /// For each processor so many pieces, or bytes, are read before they are judged.
 const BATCH: (usize, usize) = (128, 2 << 20);
@@ -146,13 +150,13 @@ type Outcome = (Line, Exit, Option<Failure>);
 impl Run<'_, '_, '_> {
     fn read(&mut self, path: &str) -> io::Result<()> {
         match fleet::read(path, &mut |piece| self.take(path, piece)) {
-            Err(error) if !self.state.is_unwritable => self.fail(path, offline::reason(&error)),
+            Err(error) if !self.state.is_unwritable => self.fail(path, files::reason(&error)),
             result => result,
         }
     }
 
     fn fail(&mut self, name: &str, reason: String) -> io::Result<()> {
-        let unread = Some(crate::input::Unread::Failed(reason));
+        let unread = Some(patrolint_formats::input::Unread::Failed(reason));
         self.take(
             name,
             Piece::Files(

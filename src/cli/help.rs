@@ -9,11 +9,12 @@ use std::ffi::OsString;
 use anstyle::Style;
 use clap::{Arg, Command, CommandFactory};
 
+use patrolint_answer::document::terminal::Look;
+use patrolint_model::version::PatroniVersion;
+use patrolint_plans::plan::words::conditions;
+
 use crate::cli::CommandLine;
 use crate::cli::hints::subcommands;
-use crate::model::version::PatroniVersion;
-use crate::report::terminal::Look;
-use crate::words::plan::conditions;
 
 const PAGES: &str = include_str!("help/pages.txt");
 const SAVED_PLAN: &str = "Saved plan";

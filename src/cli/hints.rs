@@ -6,10 +6,11 @@ use clap::Command;
 use clap::builder::StyledStr;
 use clap::error::{ContextKind, ContextValue, Error, ErrorKind};
 
+use patrolint_answer::document::terminal::printable;
+use patrolint_answer::phrase::listed;
+use patrolint_model::secrets::prose;
+
 use crate::cli::output_options::stderr_look;
-use crate::parse::secrets::prose;
-use crate::report::terminal::printable;
-use crate::words::phrase::listed;
 
 /// At most this many commands are named in a hint.
 const MAXIMUM_NAMED: usize = 4;

@@ -1,24 +1,28 @@
 //! `patrolint init`
 
+mod findings;
+
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use clap::Args;
 
-use crate::analysis::loading;
-use crate::analysis::{File, Options};
-use crate::capture::proxy::Proxy;
-use crate::capture::{Scale, tools};
+use patrolint_answer::document::text;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::{File, Options};
+use patrolint_live::capture::proxy::Proxy;
+use patrolint_live::capture::{Scale, tools};
+use patrolint_model::probe::Probe;
+
 use crate::cli::configuration_options::ConfigurationOptions;
+use crate::cli::init::findings::Setup;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{ColorOption, print};
-use crate::cli::site::{self, OneOrMany};
+use crate::cli::site::OneOrMany;
 use crate::cli::sql_options::{SqlDefault, new_mark_key};
 use crate::cli::ssh_options::SshOptions;
-use crate::cli::{Exit, Failure};
-use crate::parse::probe::Probe;
-use crate::report::document::text;
-use crate::report::setup::Setup;
+use crate::cli::{Failure, site};
 
 const USUAL_PATHS: [&str; 2] = ["/etc/haproxy/haproxy.cfg", "/etc/pgbouncer/pgbouncer.ini"];
 

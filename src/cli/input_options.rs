@@ -6,14 +6,6 @@ use std::sync::{Arc, OnceLock};
 
 use clap::Args;
 
-use crate::analysis::File;
-#[cfg(feature = "online")]
-use crate::analysis::loading;
-use crate::analysis::{AnalysisError, Options, assume};
-#[cfg(feature = "online")]
-use crate::capture::proxy::Proxy;
-#[cfg(feature = "online")]
-use crate::capture::{Picture, Scale};
 use crate::cli::configuration_options::{ConfigurationOptions, yield_to_own_file};
 use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
@@ -26,25 +18,36 @@ use crate::cli::site;
 use crate::cli::sql_options::new_mark_key;
 #[cfg(feature = "online")]
 use crate::cli::ticket_options::{Access, DEFAULT_SINCE, add_recent_logs};
+use patrolint_answer::monitoring::{Labels, group_label};
+use patrolint_answer::phrase::counted;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::assemble::{LoadOptions, SnapshotError};
+use patrolint_evidence::assumed::Assumed;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::{ClusterSnapshot, Skipped, Snapshot};
+use patrolint_formats::forms::problem::{DocumentError, Problem};
+use patrolint_formats::input::files::Entries;
+use patrolint_formats::input::{RawFile, Unread, files};
+#[cfg(feature = "online")]
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::File;
+use patrolint_lint::analysis::{AnalysisError, Options, assume};
+use patrolint_lint::expression::joined;
+#[cfg(feature = "online")]
+use patrolint_live::capture::proxy::Proxy;
+#[cfg(feature = "online")]
+use patrolint_live::capture::{Picture, Scale};
+use patrolint_logs::options::{LogOptions, TimeBound};
+use patrolint_model::bounds::{Budget, DEFAULT_MEMORY_MIB};
+use patrolint_model::postgresql::version::PostgresVersion;
+use patrolint_model::syntax::shell::quoted;
+use patrolint_model::typed_time::TypedTimeError;
+use patrolint_model::version::PatroniVersion;
+use patrolint_model::{typed_time, typed_version};
+use patrolint_repositories::render::{Job, Programs, Renderer};
+
+use crate::cli::Failure;
 use crate::cli::what_if_options::{SetOption, WhatIfOptions, of_member};
-use crate::cli::{Exit, Failure};
-use crate::evidence::assumed::Assumed;
-use crate::evidence::node::Given;
-use crate::evidence::{ClusterSnapshot, LoadOptions, Skipped, Snapshot, SnapshotError};
-use crate::input::bounds::{Budget, DEFAULT_MEMORY_MIB};
-use crate::input::offline::{self, Entries};
-use crate::input::render::{Job, Programs, Renderer};
-use crate::input::{RawFile, Unread};
-use crate::logs::options::{LogOptions, TimeBound};
-use crate::model::postgresql::version::PostgresVersion;
-use crate::model::typed_time::{self, TypedTimeError};
-use crate::model::typed_version;
-use crate::model::version::PatroniVersion;
-use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::shell::quoted;
-use crate::report::monitoring::{Labels, group_label};
-use crate::rules::expression::joined;
-use crate::words::phrase::counted;
 
 /// Options of every command that reads a cluster.
 #[derive(Clone, Debug, Args)]
@@ -389,7 +392,7 @@ impl InputOptions {
             let has_failure = |picture: &Picture| {
                 let files = picture.files.iter().cloned().map(File);
                 loading::load(files, self.resolved_choice().options(Given::default()))
-                    .is_ok_and(|it| crate::analysis::status::has_failure(&it))
+                    .is_ok_and(|it| patrolint_incidents::status::questions::has_failure(&it))
             };
             if self.logs_since.is_some() || self.explains_failures && has_failure(&picture) {
                 let access = Access { online: &online, configuration: self.node_configuration()?, scope: None };
@@ -532,7 +535,7 @@ impl ClusterChoice {
         if paths.is_empty() {
             Err(no_input())
         } else {
-            self.assemble(offline::read(paths)?, paths, LoadOptions::default())
+            self.assemble(files::read(paths)?, paths, LoadOptions::default())
         }
     }
 

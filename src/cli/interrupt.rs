@@ -9,7 +9,7 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use signal_hook::iterator::Signals;
 use signal_hook::low_level::emulate_default_handler;
 
-use crate::input::child_process;
+use patrolint_formats::input::child_process;
 
 /// Waits for a signal in the background. If that cannot be set up, a signal ends patrolint alone.
 pub(super) fn end_children_on_signal() {

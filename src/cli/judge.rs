@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use crate::analysis::Analysis;
-use crate::analysis::loading;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::pins::Pinned;
+use patrolint_incidents::causes::pages::CausePages;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::Analysis;
+use patrolint_lint::pages::registry::Registry;
+
 use crate::cli::Failure;
 use crate::cli::rule_options::{RuleOptions, SelectOptions};
 use crate::cli::settings_options::Found;
-use crate::evidence::Snapshot;
-use crate::evidence::node::Given;
-use crate::evidence::pins::Pinned;
-use crate::rules::causes::pages::CausePages;
-use crate::rules::registry::Registry;
 
 /// Rules, settings and releases, for any number of inputs.
 pub struct Judge {

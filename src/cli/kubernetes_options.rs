@@ -4,10 +4,13 @@ use std::sync::{Arc, OnceLock};
 
 use clap::Args;
 
+use patrolint_live::client::settings::{Kubernetes, Limits};
+
 use crate::cli::Failure;
-use crate::input::online::settings::{Kubernetes, Limits};
 #[cfg(feature = "kubernetes")]
-use crate::input::online::{self, kubernetes::discovery};
+use patrolint_live::client;
+#[cfg(feature = "kubernetes")]
+use patrolint_live::client::kubernetes::discovery;
 
 /// Options of every command that can look at a live cluster.
 #[derive(Clone, Debug, Args)]
@@ -68,7 +71,7 @@ impl KubernetesOptions {
 
 #[cfg(feature = "kubernetes")]
 fn discover(access: &Kubernetes, name: Option<&str>, limits: Limits) -> Result<(String, Kubernetes), Failure> {
-    let cluster = online::run(discovery::find(access, name, limits))??;
+    let cluster = client::run(discovery::find(access, name, limits))??;
     Ok((cluster.scope, cluster.settings))
 }
 

@@ -9,18 +9,21 @@ use lsp_server::{ErrorCode, Message, Notification, Request, Response};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde_json::{Value, json};
 
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::RawFile;
+use patrolint_lint::editor;
+use patrolint_lint::editor::{Buffer, Position};
+use patrolint_model::typed_version;
+use patrolint_model::version::PatroniVersion;
+
 use crate::cli::files::replace;
 use crate::cli::input_options::PostgresOption;
 use crate::cli::judge::Judge;
 use crate::cli::rule_options::RuleOptions;
 use crate::cli::settings_options::SettingsOptions;
-use crate::cli::{Exit, Failure, lsp_transport};
-use crate::editor::{self, Buffer, Position};
-use crate::evidence::Snapshot;
-use crate::evidence::node::Given;
-use crate::input::RawFile;
-use crate::model::typed_version;
-use crate::model::version::PatroniVersion;
+use crate::cli::{Failure, lsp_transport};
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -5,11 +5,13 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Command, CommandFactory};
 use clap_mangen::Man;
 
+use patrolint_answer::verdict::codes::Exit;
+
 use crate::cli::earlier_output::OutputKind;
 use crate::cli::files::replace;
 use crate::cli::output_options::print;
 use crate::cli::overwrite::RunFiles;
-use crate::cli::{CommandLine, Exit, Failure, help};
+use crate::cli::{CommandLine, Failure, help};
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -75,14 +75,15 @@ use std::sync::LazyLock;
 use clap::error::ErrorKind;
 use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::assessment::codes::Exit;
+use patrolint_answer::document::terminal::printable;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_model::postgresql::parameter::KNOWN_MAJORS;
+use patrolint_model::secrets::prose;
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
+
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{OutputOptions, Series, stderr_look};
 use crate::cli::overwrite::RunFiles;
-use crate::model::postgresql::parameter::KNOWN_MAJORS;
-use crate::model::version::{KNOWN_RELEASES, PatroniVersion};
-use crate::parse::secrets::prose;
-use crate::report::terminal::printable;
 
 /// Runs the command line and returns how it went. Errors are printed to standard error.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {

@@ -1,7 +1,7 @@
 //! Suggests the user's own command with `--online`, when the input lacks the state of the cluster.
 
-use crate::parse::secrets::prose;
-use crate::parse::shell::quoted;
+use patrolint_model::secrets::prose;
+use patrolint_model::syntax::shell::quoted;
 
 /// What has to change in a command besides adding `--online`.
 #[derive(Debug, Default)]

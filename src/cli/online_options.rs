@@ -7,17 +7,18 @@ use std::time::Duration;
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 
-use crate::capture::{CaptureError, Picture, Progress, Scale, Target, take};
+use patrolint_live::capture::{CaptureError, Picture, Progress, Scale, Target, take};
+use patrolint_live::client::address::{Address, without_login};
+use patrolint_live::client::settings::{Dcs, Limits, Tls};
+use patrolint_live::connection::consul_variables;
+use patrolint_live::{client, connection};
+
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::kubernetes_options::KubernetesOptions;
 use crate::cli::seconds::{changed_option, seconds};
 use crate::cli::sql_options::SqlOptions;
 use crate::cli::ssh_options::SshOptions;
 use crate::cli::{Failure, site};
-use crate::input::online;
-use crate::input::online::address::{Address, without_login};
-use crate::input::online::settings::{Dcs, Limits, Tls};
-use crate::model::config::{connection, consul_variables};
 
 const DCS_TIMEOUT: &str = "10";
 const REST_TIMEOUT: &str = "2";
@@ -180,7 +181,7 @@ impl OnlineOptions {
         let (files, environment) = configuration.read()?;
         let settings = connection::settings(&files, environment.as_ref())?;
         Ok(match connection::connection(&settings, self.dcs.as_deref())?.dcs {
-            Dcs::Kubernetes(settings) => online::kubernetes::context(&settings).map(str::to_owned),
+            Dcs::Kubernetes(settings) => client::kubernetes::context(&settings).map(str::to_owned),
             _ => None,
         })
     }
@@ -192,7 +193,7 @@ impl OnlineOptions {
 
     fn attempt(target: &Target) -> Result<Result<Picture, CaptureError>, Failure> {
         let bar = Bar::new();
-        let picture = online::run(take(target, &bar))?;
+        let picture = client::run(take(target, &bar))?;
         bar.0.finish_and_clear();
         Ok(picture)
     }
@@ -242,7 +243,7 @@ impl OnlineOptions {
         if let Dcs::Consul(consul) = &mut connection.dcs {
             let variable = |name: &str| {
                 let of_service = environment.as_ref().and_then(|environment| environment.value_of(name));
-                of_service.map(str::to_owned).or_else(|| online::consul::shell_variable(name))
+                of_service.map(str::to_owned).or_else(|| client::consul::shell_variable(name))
             };
             consul_variables::apply(consul, self.dcs.is_none().then_some(&settings), variable)?;
         }

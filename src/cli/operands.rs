@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use patrolint_evidence::snapshot::Snapshot;
+
 use crate::cli::Failure;
 use crate::cli::input_options::InputOptions;
-use crate::evidence::Snapshot;
 
 /// The words of a command line, sorted by what they mean.
 #[derive(Clone, Debug)]

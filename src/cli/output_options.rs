@@ -8,23 +8,26 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Args, ValueEnum};
 
-use crate::assessment::codes::State;
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format::Format;
+use patrolint_answer::monitoring;
+use patrolint_answer::monitoring::{Labels, Service};
+use patrolint_answer::verdict::codes::{Exit, State};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::own_output::{MarkStyle, NO_REPORT, OwnOutput};
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::json::write_json;
+use patrolint_output::quorum;
+use patrolint_output::report::Report;
+use patrolint_output::write::write_failure;
+use patrolint_plans::script;
+
+use crate::cli::Failure;
 use crate::cli::destination::{Destination, DestinationParser};
 use crate::cli::earlier_output::EarlierOutput;
 use crate::cli::earlier_plan::EarlierPlan;
 use crate::cli::files::{has_content, is_standard_output_empty_file, replace, replace_with};
 use crate::cli::overwrite::RunFiles;
-use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
-use crate::parse::own_output::{MarkStyle, NO_REPORT, OwnOutput};
-use crate::report::format::Report;
-use crate::report::format_names::Format;
-use crate::report::frame::CoveredReport;
-use crate::report::json::write_json;
-use crate::report::monitoring::{self, Labels, Service};
-use crate::report::plan::script;
-use crate::report::terminal::{Detail, Look};
-use crate::report::write::write_failure;
 
 /// Options of every command that prints a report.
 #[derive(Debug, Args)]
@@ -190,6 +193,7 @@ fn possible_value(format: &Format) -> PossibleValue {
         Format::Shell => "A script that checks before each step; it changes nothing without --execute",
         Format::Nagios => "The output and the exit code of a Nagios plugin",
         Format::Prometheus => "Metrics for the textfile collector of Prometheus' node exporter",
+        _ => unreachable!("every format of this version is listed above"),
     })
 }
 
@@ -634,7 +638,7 @@ fn essence(answer: &CoveredReport<'_>, verdict: Exit) -> String {
             format!("{:?}", report.groups.iter().map(|group| &group.outcome).collect::<Vec<_>>())
         }
         Report::Quorum(report) => {
-            let service = monitoring::quorum::service(report, State::Unknown);
+            let service = quorum::monitoring::service(report, State::Unknown);
             format!("{:?} {} {:?}", report.situation.leader, service.summary, service.details)
         }
         // They are read once.

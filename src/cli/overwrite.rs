@@ -6,11 +6,12 @@ use std::path::{Path, PathBuf};
 
 use clap::{ArgMatches, Command};
 
+use patrolint_formats::input::files;
+
 use crate::cli::Failure;
 use crate::cli::destination::Destination;
 use crate::cli::earlier_output::{EarlierOutput, OutputKind};
 use crate::cli::files::{check_name, is_same_file, is_standard_input};
-use crate::input::offline;
 
 /// What the help calls the value of an argument that is a path.
 const PATH_VALUE_NAMES: [&str; 6] = ["PATH", "FILE", "DIR", "PLAN", "BEFORE", "AFTER"];
@@ -92,7 +93,7 @@ impl RunFiles {
         for (file, kind) in &self.outputs {
             // If this showed only when the file is written, the outputs before it would be replaced already.
             check_name(file)
-                .map_err(|error| Failure::new(format!("cannot write {file}: {}", offline::reason(&error))))?;
+                .map_err(|error| Failure::new(format!("cannot write {file}: {}", files::reason(&error))))?;
             self.check_file(file, *kind)?;
         }
         Ok(())
@@ -138,7 +139,7 @@ impl RunFiles {
         }
         let earlier = match EarlierOutput::read(path) {
             Ok(earlier) => earlier,
-            Err(error) => return Some(format!("it exists and cannot be read ({})", offline::reason(&error))),
+            Err(error) => return Some(format!("it exists and cannot be read ({})", files::reason(&error))),
         };
         match earlier.kind() {
             // A report can be made again, so any command may replace it.

@@ -7,12 +7,12 @@ pub(super) mod word_order;
 
 use clap::Args;
 
-use crate::analysis::diagnose::take_diagnosis;
-use crate::analysis::loading;
-use crate::analysis::plan::check_plan;
-use crate::analysis::plan::plan_maintenance;
-use crate::analysis::selection::covered;
-use crate::analysis::{Analysis, AnalysisError};
+use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::{Analysis, AnalysisError};
+use patrolint_output::selection::covered;
+use patrolint_plans::planner::{check_plan, plan_maintenance};
+
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_script};
@@ -20,17 +20,19 @@ use crate::cli::plan::task::TaskArguments;
 use crate::cli::plan::task_options::TaskOptions;
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
-use crate::model::time::format_time;
+use patrolint_answer::document::terminal::Detail;
+use patrolint_answer::format::Format;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::format_version::NewerFormat;
+use patrolint_formats::input::{files, text};
+use patrolint_model::syntax::shell::quoted;
+use patrolint_model::time::format_time;
+use patrolint_output::report::Report;
+use patrolint_plans::plan;
+use patrolint_plans::plan::json;
 
-use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
-use crate::input::{offline, text};
-use crate::parse::format_version::NewerFormat;
-use crate::parse::shell::quoted;
-use crate::report::format::Report;
-use crate::report::format_names::Format;
-use crate::report::plan::{self, json};
-use crate::report::terminal::Detail;
+use crate::cli::Failure;
 
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true, arg_required_else_help = true)]
@@ -89,12 +91,12 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     if let Some(task) = &arguments.task {
         let (goal, input, snapshot) = task.load()?;
         return task.options.answer(&input, snapshot, |analysis| {
-            plan_maintenance(&analysis, &goal).map_err(|error| input.failure(error))
+            plan_maintenance(analysis, &goal).map_err(|error| input.failure(error))
         });
     }
     let input = &arguments.options.input(DcsKeys::MayBeGone).with_state();
     let Some(name) = &arguments.check else { return Err(task::unknown(input.paths.first())) };
-    let files = offline::read(std::slice::from_ref(name))?;
+    let files = files::read(std::slice::from_ref(name))?;
     let text = files.first().map(|file| text::decode(&file.bytes).text).unwrap_or_default();
     NewerFormat::check_json("a plan", text.as_bytes(), json::SCHEMA_VERSION)
         .map_err(|newer| Failure::new(format!("cannot read {name}: {newer}")).with_help(NewerFormat::HELP))?;
@@ -110,7 +112,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         _ => input.failure(error),
     };
     arguments.options.answer(input, input.load()?, |analysis| {
-        let mut report = check_plan(&analysis, &recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
+        let mut report = check_plan(analysis, &recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
         // The downtime of a stopped cluster has not ended.
         let began = recorded.start.as_ref().and_then(|start| start.time).filter(|_| !recorded.leaves_cluster_stopped());
         if let Some((outcome, began)) = report.outcome.as_mut().zip(began) {
@@ -161,7 +163,7 @@ impl PlanOptions {
         &self,
         input: &InputOptions,
         snapshot: Snapshot,
-        plan: impl FnOnce(&Analysis) -> Result<plan::Report, Failure>,
+        plan: impl FnOnce(&Analysis) -> Result<plan::report::Report, Failure>,
     ) -> Result<Exit, Failure> {
         let analysis =
             self.analysis.judge(input, input.choice.given()?)?.accepting(&self.accept.accept)?.analysis(snapshot);

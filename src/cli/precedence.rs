@@ -12,10 +12,11 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args as _, Command};
 
+use patrolint_live::client::{discovery, standard_input};
+
 use crate::cli::operands::{is_path, names_host};
-use crate::cli::site::{self, ClusterOptions, LOCATION_OPTIONS, Location, located, split};
-use crate::cli::{Failure, init};
-use crate::input::online::{discovery, standard_input};
+use crate::cli::site::{ClusterOptions, LOCATION_OPTIONS, Location, located, split};
+use crate::cli::{Failure, init, site};
 
 /// The commands that read the cluster of `init` if they have no input.
 const COMMANDS: [&str; 10] =

@@ -5,30 +5,34 @@ use std::cell::Cell;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use crate::analysis::selection::covered;
-use crate::analysis::{Analysis, AnalysisError};
+use patrolint_lint::analysis::{Analysis, AnalysisError};
+use patrolint_output::selection::covered;
+
 use crate::cli::analysis_options::{AcceptOption, AnalysisOptions};
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::{ForceOption, InputOptions};
 use crate::cli::operands::Operands;
-use crate::cli::output_options::Series;
-use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, with_monitoring};
+use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_monitoring};
 #[cfg(feature = "online")]
-use crate::cli::watch::{self, WatchOption};
-use crate::cli::{Exit, Failure};
-use crate::decision::api::{Kind, Request};
+use crate::cli::watch;
 #[cfg(feature = "online")]
-use crate::decision::prediction::Verdict;
-use crate::decision::prediction::event::Event;
-use crate::decision::prediction::{Prediction, Question, Via};
-use crate::evidence::Snapshot;
-use crate::evidence::node::Given;
-use crate::report::format::Report;
-use crate::report::monitoring::prediction::labels;
-use crate::report::prediction;
-use crate::report::prediction::releases::predict_for_releases;
+use crate::cli::watch::WatchOption;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_decision::api::{Kind, Request};
+
+use crate::cli::Failure;
 #[cfg(feature = "online")]
-use crate::words::ways;
+use patrolint_answer::prediction::ways;
+#[cfg(feature = "online")]
+use patrolint_decision::prediction::Verdict;
+use patrolint_decision::prediction::event::Event;
+use patrolint_decision::prediction::{Prediction, Question, Via};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_output::prediction;
+use patrolint_output::prediction::monitoring::labels;
+use patrolint_output::prediction::releases::predict_for_releases;
+use patrolint_output::report::Report;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

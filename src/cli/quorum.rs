@@ -2,8 +2,9 @@
 
 use clap::Args;
 
-use crate::analysis::selection::covered;
-use crate::analysis::{Analysis, AnalysisError};
+use patrolint_lint::analysis::{Analysis, AnalysisError};
+use patrolint_output::selection::covered;
+
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::fleet_options::{FleetOptions, Job};
 use crate::cli::input_options::InputOptions;
@@ -11,10 +12,12 @@ use crate::cli::judge::Judge;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_monitoring};
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
-use crate::cli::{Exit, Failure};
-use crate::decision::quorum::Site;
-use crate::report::format::Report;
-use crate::report::monitoring::command_label;
+use patrolint_answer::monitoring::command_label;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_decision::quorum::Site;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_monitoring))]

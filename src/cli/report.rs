@@ -2,7 +2,8 @@
 
 use clap::Args;
 
-use crate::analysis::diagnose::take_diagnosis;
+use patrolint_incidents::diagnose::take_diagnosis;
+
 use crate::cli::check::CheckedOptions;
 #[cfg(feature = "online")]
 use crate::cli::input_options::InputOptions;
@@ -10,7 +11,9 @@ use crate::cli::input_options::report_problems;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
-use crate::cli::{Exit, Failure};
+use patrolint_answer::verdict::codes::Exit;
+
+use crate::cli::Failure;
 use crate::survey::Survey;
 
 #[derive(Debug, Args)]

@@ -2,15 +2,16 @@
 
 use clap::{Args, ValueEnum};
 
+use patrolint_formats::input::{files, text};
+use patrolint_incidents::causes::page::CausePage;
+use patrolint_incidents::causes::pages::CausePages;
+use patrolint_lint::pages::page::PageError;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::settings::selection::RuleSelection;
+use patrolint_lint::settings::{Settings, hint};
+use patrolint_model::severity::Severity;
+
 use crate::cli::Failure;
-use crate::input::{offline, text};
-use crate::model::severity::Severity;
-use crate::rules::causes::page::CausePage;
-use crate::rules::causes::pages::CausePages;
-use crate::rules::page::PageError;
-use crate::rules::registry::Registry;
-use crate::rules::selection::RuleSelection;
-use crate::rules::settings::{Settings, hint};
 
 /// Options of every command that uses rules.
 #[derive(Clone, Debug, Args)]
@@ -82,7 +83,7 @@ fn refusal(errors: Vec<PageError>) -> Failure {
 /// The user's: a path cannot be read, or there is no page.
 pub fn read_pages(paths: &[String]) -> Result<Vec<(String, String)>, Failure> {
     let mut pages = Vec::new();
-    for file in offline::read_all(paths)?.into_iter().filter(|file| !file.is_excluded()) {
+    for file in files::read_all(paths)?.into_iter().filter(|file| !file.is_excluded()) {
         let text = text::decode(&file.bytes).text;
         // Markdown without front matter in a folder is documentation.
         let is_page = file.name.ends_with(".md") && (paths.contains(&file.name) || text.starts_with("---"));

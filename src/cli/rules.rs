@@ -2,18 +2,20 @@
 
 use clap::{Args, Subcommand};
 
+use patrolint_answer::document::terminal::Detail;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_lint::pages::proof::Standard;
+use patrolint_lint::pages::registry::{Registry, Rule};
+use patrolint_lint::pages::{proof, search};
+use patrolint_model::version::PatroniVersion;
+use patrolint_output::catalogue::CatalogueEntry;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 use crate::cli::output_options::{FileOption, OutputOptions, print};
 use crate::cli::rule_options::{RuleOptions, SelectOptions, read_pages};
 use crate::cli::rule_template::rule_template;
-use crate::cli::{Exit, Failure};
-use crate::model::version::PatroniVersion;
-use crate::report::catalogue::CatalogueEntry;
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::report::rule_search;
-use crate::report::terminal::Detail;
-use crate::rules::proof::{self, Standard};
-use crate::rules::registry::{Registry, Rule};
 
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
@@ -91,7 +93,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         [verb, rest @ ..] if verb == "list" || verb == "search" => rest,
         words => words,
     };
-    let entries: Vec<_> = rule_search::matching(&rules, words).into_iter().map(CatalogueEntry::of).collect();
+    let entries: Vec<_> = search::matching(&rules, words).into_iter().map(CatalogueEntry::of).collect();
     if entries.is_empty() && !words.is_empty() {
         Failure::new(format!("no rule matches '{}'", words.join(" ")))
             .with_help("try fewer or shorter words, or run patrolint rules to list all rules")

@@ -2,13 +2,15 @@
 
 use clap::{Args, ValueEnum};
 
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_lint::keys::json_schema::json_schema;
+use patrolint_lint::keys::table::key_table;
+use patrolint_model::config::schema::Document;
+use patrolint_model::typed_version;
+use patrolint_model::version::PatroniVersion;
+
+use crate::cli::Failure;
 use crate::cli::output_options::FileOption;
-use crate::cli::{Exit, Failure};
-use crate::model::config::schema::Document;
-use crate::model::typed_version;
-use crate::model::version::PatroniVersion;
-use crate::report::json_schema::json_schema;
-use crate::report::key_table::key_table;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

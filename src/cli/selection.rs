@@ -6,15 +6,16 @@ mod needed_files;
 use std::path::PathBuf;
 use std::sync::Once;
 
+use patrolint_answer::phrase::counted;
+use patrolint_formats::input::files::revision::Past;
+use patrolint_formats::input::files::{Entries, InputError};
+use patrolint_formats::input::{RawFile, Unread, files};
+use patrolint_lint::settings::Settings;
+use patrolint_model::source_map::one_line;
+
 use crate::cli::Failure;
 use crate::cli::files::leave_out_standard_output;
 use crate::cli::selection::needed_files::ExcludingInput;
-use crate::input::offline::revision::Past;
-use crate::input::offline::{self, Entries, InputError};
-use crate::input::source_map::one_line;
-use crate::input::{RawFile, Unread};
-use crate::rules::settings::Settings;
-use crate::words::phrase::counted;
 
 /// Which of the files below the paths count, and how.
 #[derive(Clone, Debug, Default)]
@@ -34,7 +35,7 @@ pub struct Selection {
 impl Selection {
     /// The files at these paths. Those that the settings leave out are empty, and have the reason.
     pub(super) fn read(&self, paths: &[String]) -> Result<Vec<RawFile>, InputError> {
-        let mut files = offline::read_entries(paths, self.entries)?;
+        let mut files = files::read_entries(paths, self.entries)?;
         leave_out_standard_output(&mut files);
         if let Some((past, run_in)) = &self.past {
             files = past.of(files, run_in);

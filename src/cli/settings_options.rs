@@ -5,12 +5,13 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::Args;
 
+use patrolint_evidence::snapshot::{ReadFile, Snapshot};
+use patrolint_formats::input::{files, text};
+use patrolint_lint::findings::suppression::baseline::{Baseline, InputFolders};
+use patrolint_lint::settings::{FILE_NAMES, Home, Settings};
+use patrolint_model::source_map::SourceMap;
+
 use crate::cli::Failure;
-use crate::evidence::{ReadFile, Snapshot};
-use crate::input::source_map::SourceMap;
-use crate::input::{offline, text};
-use crate::rules::baseline::{Baseline, InputFolders};
-use crate::rules::settings::{FILE_NAMES, Home, Settings};
 
 /// A configuration of patrolint, or a baseline, is never larger.
 const MAX_BYTES: u64 = 16 << 20;
@@ -63,7 +64,7 @@ impl SettingsOptions {
         let file = match &self.settings {
             Some(file) => Some(PathBuf::from(file)),
             None if self.isolated => None,
-            None => offline::find_above(&common(&folders).unwrap_or_else(|| run_in.clone()), &FILE_NAMES),
+            None => files::find_above(&common(&folders).unwrap_or_else(|| run_in.clone()), &FILE_NAMES),
         };
         let Some(file) = file else {
             let mut settings = Settings::default().with_profile(self.profile.as_deref())?;
@@ -129,7 +130,7 @@ fn input_folders(run_in: &Path, paths: &[String]) -> InputFolders {
 }
 
 fn read(name: &str, file: &Path) -> Result<String, Failure> {
-    let bytes = offline::read_regular(&file.to_string_lossy(), MAX_BYTES)
+    let bytes = files::read_regular(&file.to_string_lossy(), MAX_BYTES)
         .map_err(|error| Failure::new(format!("cannot read {name}: {error}")))?;
     Ok(text::decode(&bytes).text.into_owned())
 }

@@ -2,20 +2,23 @@
 
 use clap::{Args, Subcommand};
 
-use crate::analysis::AnalysisError;
-use crate::analysis::selection::covered;
+use patrolint_answer::document::terminal::Detail;
+use patrolint_answer::overview;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::node_configuration::{NodeConfiguration, nodes};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_lint::analysis::AnalysisError;
+use patrolint_lint::configuration;
+use patrolint_lint::configuration::UnknownKey;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
+
+use crate::cli::Failure;
 use crate::cli::analysis_options::AnalysisOptions;
 use crate::cli::input_options::{InputOptions, PostgresOption};
 use crate::cli::output_options::{DetailOptions, OutputOptions, with_pictures, with_yaml};
-use crate::cli::{Exit, Failure};
-use crate::evidence::Snapshot;
-use crate::evidence::node::Given;
-use crate::evidence::node_configuration::{NodeConfiguration, nodes};
-use crate::report::configuration::{self, UnknownKey};
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::report::overview;
-use crate::report::terminal::Detail;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -9,11 +9,13 @@ use std::{env, fs};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::capture::{Picture, Target};
+use patrolint_formats::input;
+use patrolint_formats::input::text;
+use patrolint_live::capture::{Picture, Target};
+use patrolint_live::client::address::without_login;
+use patrolint_live::client::ssh;
+
 use crate::cli::{Failure, files};
-use crate::input::online::address::without_login;
-use crate::input::online::ssh;
-use crate::input::{offline, text};
 
 const FILE: &str = "patrolint/site.yml";
 const MAX_BYTES: u64 = 1 << 20;
@@ -107,8 +109,8 @@ fn read(path: &Path) -> Result<Site, Failure> {
         return Ok(Site::default());
     }
     let failure = |reason: String| Failure::new(format!("cannot read {}: {reason}", path.display()));
-    let bytes =
-        offline::read_regular(&path.to_string_lossy(), MAX_BYTES).map_err(|it| failure(offline::reason(&it)))?;
+    let bytes = input::files::read_regular(&path.to_string_lossy(), MAX_BYTES)
+        .map_err(|it| failure(input::files::reason(&it)))?;
     // The parser's message can quote a connection string.
     let site: Option<Site> = serde_yaml::from_str(&text::decode(&bytes).text).map_err(|error| {
         failure(format!("line {} is not valid", error.location().map_or(1, |it| it.line())))
@@ -135,7 +137,7 @@ pub(super) fn options(scope: &str) -> Result<ClusterOptions, Failure> {
 pub(super) fn save(scope: &str, options: ClusterOptions) -> Result<PathBuf, Failure> {
     let path = paths().next().unwrap_or_default();
     let failure =
-        |error: io::Error| Failure::new(format!("cannot write {}: {}", path.display(), offline::reason(&error)));
+        |error: io::Error| Failure::new(format!("cannot write {}: {}", path.display(), input::files::reason(&error)));
     let written = |site: &Site| serde_yaml::to_string(site).map_err(io::Error::other).map_err(failure);
     let mut site = read(&path)?;
     let earlier = site.clusters.get(scope).filter(|earlier| earlier.init.is_some());

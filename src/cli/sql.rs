@@ -2,9 +2,11 @@
 
 use clap::Args;
 
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_model::postgresql::queries;
+
+use crate::cli::Failure;
 use crate::cli::output_options::FileOption;
-use crate::cli::{Exit, Failure};
-use crate::model::postgresql::queries;
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -6,18 +6,18 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::capture::client_address::ClientAddress;
-use crate::capture::probes::ProbeTarget;
-use crate::capture::proxy::Proxy;
-use crate::capture::sql::SqlTarget;
-use crate::capture::{backups, host, tools};
+use patrolint_live::capture::client_address::ClientAddress;
+use patrolint_live::capture::probes::ProbeTarget;
+use patrolint_live::capture::proxy::Proxy;
+use patrolint_live::capture::sql::SqlTarget;
+use patrolint_live::capture::{backups, host, tools};
+use patrolint_live::connection::postgres_access::PostgresAccess;
+use patrolint_live::connection::{connection_string, text};
+use patrolint_model::config::effective::Section;
+use patrolint_model::syntax::shell::quoted;
+
 use crate::cli::seconds::seconds;
 use crate::cli::{Failure, site};
-use crate::model::config::connection::text;
-use crate::model::config::effective::Section;
-use crate::model::config::postgres_access::PostgresAccess;
-use crate::parse::connection_string;
-use crate::parse::shell::quoted;
 
 /// The variable with the default of `--sql-trust`.
 const TRUST_VARIABLE: &str = "PATROLINT_SQL_TRUST";

@@ -4,10 +4,11 @@ use std::time::Duration;
 
 use clap::Args;
 
+use patrolint_live::client::ssh;
+use patrolint_model::secrets::is_secret_key;
+
 use crate::cli::Failure;
 use crate::cli::seconds::{changed_option, seconds};
-use crate::input::online::ssh;
-use crate::parse::secrets::is_secret_key;
 
 const REMOTE_COMMAND: &str = "patrolint capture";
 const TIMEOUT: &str = "120";

@@ -2,19 +2,22 @@
 
 use clap::Args;
 
-use crate::analysis::status::status_of;
+use patrolint_incidents::status::questions::status_of;
+
 use crate::cli::check::CheckedOptions;
 use crate::cli::output_options::{Answer, DetailOptions, OutputOptions, Series, with_status};
 #[cfg(feature = "online")]
 use crate::cli::sql_options::SqlDefault;
-use crate::decision::plan::rebuild::recovery::restorable_since;
+use patrolint_plans::restore::recovery::restorable_since;
 
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
-use crate::cli::{Exit, Failure};
-use crate::report::format::Report;
-use crate::report::frame::CoveredReport;
-use crate::report::monitoring::command_label;
+use patrolint_answer::monitoring::command_label;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+
+use crate::cli::Failure;
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_status))]

@@ -2,25 +2,27 @@
 
 use std::io::{self, Write};
 
-use crate::capture::log_excerpt::Period;
-use crate::capture::log_places::Installation;
-use crate::capture::logs::MemberLogs;
-use crate::capture::remote::{MAX_ARCHIVE_BYTES, RemoteError, RemoteMember};
-use crate::capture::{Picture, Scale, Target, file_name, local_logs, redacted_configuration};
+use patrolint_answer::document::terminal::printable;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::capture_additions::{LogSource, LogSources};
+use patrolint_formats::input::RawFile;
+use patrolint_live::capture::log_excerpt::Period;
+use patrolint_live::capture::log_places::Installation;
+use patrolint_live::capture::logs::MemberLogs;
+use patrolint_live::capture::remote::{MAX_ARCHIVE_BYTES, RemoteError, RemoteMember};
+use patrolint_live::capture::{Picture, Scale, Target, file_name, local_logs, redacted_configuration};
+use patrolint_live::client::ssh::Ssh;
+use patrolint_live::client::{pods, ssh};
+use patrolint_live::connection::ConnectionError;
+use patrolint_live::{client, connection};
+use patrolint_logs::options::TimeBound;
+use patrolint_model::syntax::shell::quoted;
+
 use crate::cli::Failure;
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::sql_options::new_mark_key;
 use crate::cli::ssh_options::SshOptions;
-use crate::evidence::Snapshot;
-use crate::input::RawFile;
-use crate::input::online::ssh::{self, Ssh};
-use crate::input::online::{self, pods};
-use crate::logs::options::TimeBound;
-use crate::model::config::connection::{self, ConnectionError};
-use crate::parse::capture_additions::{LogSource, LogSources};
-use crate::parse::shell::quoted;
-use crate::report::terminal::printable;
 
 /// The period if none is given.
 pub const DEFAULT_SINCE: TimeBound = TimeBound::BeforeEnd(2 * 3600);
@@ -69,7 +71,7 @@ impl SshOptions {
         let mut picture = OnlineOptions::read_or_note_failure(&target)?;
         picture.files.extend(configuration_file(configuration, &picture)?);
         picture.remember_secrets(&configuration.read()?.0);
-        if let Some(failure) = online::run(picture.add_key_history(&target))? {
+        if let Some(failure) = client::run(picture.add_key_history(&target))? {
             fail(&mut picture, Failure::new(failure));
         }
         let all = logs(&mut picture, online, configuration, &target, &period)?;
@@ -266,7 +268,7 @@ fn logs(
     period: &Period,
 ) -> Result<Vec<MemberLogs>, Failure> {
     if let Some(pods) = pods::of(&target.dcs, target.limits) {
-        let all = online::run(picture.pod_logs(&*pods, period))?;
+        let all = client::run(picture.pod_logs(&*pods, period))?;
         let share = MAX_MEMBERS_LOG_BYTES / all.len().max(1);
         return Ok(all.into_iter().map(|logs| logs.within(share)).collect());
     }

@@ -4,23 +4,24 @@ use std::time::Duration;
 
 use clap::Args;
 
-use crate::analysis::loading;
-use crate::analysis::plan::need_identity;
-use crate::analysis::plan::unmet;
-use crate::analysis::{AnalysisError, File, Options};
-use crate::capture::probes::ProbeTarget;
-use crate::capture::proxy::Proxy;
-use crate::capture::{Scale, Target};
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_evidence::cluster_identity::IdentityFact;
+use patrolint_evidence::snapshot::ClusterSnapshot;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::{AnalysisError, File, Options};
+use patrolint_live::capture::probes::ProbeTarget;
+use patrolint_live::capture::proxy::Proxy;
+use patrolint_live::capture::{Scale, Target};
+use patrolint_plans::plan::condition::{Aspect, Condition};
+use patrolint_plans::plan::words::{conditions, unmet_condition};
+use patrolint_plans::planner::{need_identity, unmet};
+
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
-use crate::cli::{Exit, Failure, watch};
-use crate::decision::plan::condition::{Aspect, Condition};
-use crate::evidence::ClusterSnapshot;
-use crate::evidence::cluster_identity::IdentityFact;
-use crate::words::plan::{conditions, unmet_condition};
+use crate::cli::{Failure, watch};
 
 #[derive(Debug, Args)]
 pub struct Arguments {

@@ -6,12 +6,14 @@ use std::time::Duration;
 
 use clap::Args;
 
+use patrolint_answer::format::Format;
+use patrolint_answer::monitoring::Labels;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_live::client::clock::{Stopwatch, now};
+
+use crate::cli::Failure;
 use crate::cli::input_options::InputOptions;
 use crate::cli::output_options::{Answer, OutputOptions};
-use crate::cli::{Exit, Failure};
-use crate::input::online::clock::{Stopwatch, now};
-use crate::report::format_names::Format;
-use crate::report::monitoring::Labels;
 
 /// Options of the commands that can go on looking.
 #[derive(Clone, Copy, Debug, Default, Args)]
@@ -118,5 +120,5 @@ fn print_change(is_change: bool, output: &OutputOptions, answer: &Answer) -> boo
 }
 
 fn time() -> String {
-    crate::model::time::format_time(now())
+    patrolint_model::time::format_time(now())
 }

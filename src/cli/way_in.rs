@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_plans::script::deployment::Deployment;
+
 use crate::cli::Failure;
 use crate::cli::input_options::InputOptions;
-use crate::evidence::Snapshot;
-use crate::report::plan::deployment::Deployment;
 
 impl InputOptions {
     /// Fills in the way to the cluster of this snapshot.

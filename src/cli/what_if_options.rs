@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::evidence::assumed::Assumed;
+use patrolint_evidence::assumed::Assumed;
 
 /// Options of every command that reads a cluster.
 #[derive(Clone, Debug, Args)]

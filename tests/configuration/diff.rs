@@ -4,13 +4,13 @@ use crate::support::schema;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use patrolint::analysis::change::diff_of;
-use patrolint::analysis::loading;
-use patrolint::decision::change::cluster::Standing;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
 use patrolint::{Detail, File, Look, Options};
+use patrolint_answer::format::Format;
+use patrolint_decision::change::cluster::Standing;
+use patrolint_incidents::loading;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_plans::diff::comparison::diff_of;
 
 use crate::support::folder::folder;
 

@@ -4,12 +4,12 @@ use crate::support::schema;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use patrolint::input::source_map::SourceId;
-use patrolint::model::config::schema::Document;
-use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
-use patrolint::parse::tree::{Node, Value};
-use patrolint::parse::yaml;
-use patrolint::report::json_schema::json_schema;
+use patrolint_lint::keys::json_schema::json_schema;
+use patrolint_model::config::schema::Document;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::syntax::yaml;
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 use serde_json::{Value as Json, json};
 
 /// A configuration with what samples and packages use.

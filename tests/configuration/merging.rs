@@ -7,12 +7,13 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 
 use flate2::read::GzDecoder;
-use patrolint::evidence::{LocalConfiguration, Snapshot};
-use patrolint::input::RawFile;
-use patrolint::model::behaviour::{Behaviour, Behaviours, TABLE};
-use patrolint::model::config::effective::{self, Given};
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::tree::Node;
+use patrolint_evidence::snapshot::{LocalConfiguration, Snapshot};
+use patrolint_formats::input::RawFile;
+use patrolint_model::behaviour::{Behaviour, Behaviours, TABLE};
+use patrolint_model::config::effective;
+use patrolint_model::config::effective::Given;
+use patrolint_model::syntax::tree::Node;
+use patrolint_model::version::PatroniVersion;
 use serde_json::Value as Json;
 
 /// The behaviours that only merging a node's configuration depends on, no decision.

@@ -1,9 +1,9 @@
 //! The same values given to Python and Patroni (recorded by `tests/oracle/python/record.py`) and to `parse::python`, and the same
 //! times given to python-dateutil (`tests/oracle/python/record_times.py`) and to `model::time`.
 
-use patrolint::input::source_map::SourceId;
-use patrolint::model::time::{ParsedTime, parse_time};
-use patrolint::parse::{python, yaml};
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::{python, yaml};
+use patrolint_model::time::{ParsedTime, parse_time};
 use serde_json::{Value as Json, json};
 
 const CASES: &str = include_str!("../../fixtures/oracle/python/cases.jsonl");

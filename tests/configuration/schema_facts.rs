@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use patrolint::model::config::schema::{Document, Key, Kind, Place, Reading, Standing, find, keys};
-use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
+use patrolint_model::config::schema::{Document, Key, Kind, Place, Reading, Standing, find, keys};
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 use serde_json::{Value as Json, json};
 
 const FACTS: &str = include_str!("../../fixtures/oracle/schema/facts.jsonl");
@@ -134,7 +134,7 @@ fn every_key_of_every_validator_is_in_the_schema() {
             wrong.push(format!("{}: {:?} and {} (listed: {is_listed})", fact.name, key.kind, fact.fact["kind"]));
         }
         if fact.releases.contains(&newest()) {
-            let needs = key.need != patrolint::model::config::schema::Need::Optional;
+            let needs = key.need != patrolint_model::config::schema::Need::Optional;
             // Of the two keys that name the databases of Citus, this one is reported as missing.
             let is_required = fact.fact["need"] == "required" || fact.name == "citus.database";
             if needs != is_required && key.place != Place::Both {
@@ -255,7 +255,7 @@ fn the_environment_of_every_release_is_in_the_schema_and_no_other() {
     }
     // Older names of logging's variables; `schema::OLDER_VARIABLES` has them.
     for (name, path) in known.keys().filter(|known| !ours.contains(*known)) {
-        if !patrolint::model::config::schema::OLDER_VARIABLES.iter().any(|(older, _)| older == name) {
+        if !patrolint_model::config::schema::OLDER_VARIABLES.iter().any(|(older, _)| older == name) {
             wrong.push(format!("{name} sets {path}"));
         }
     }

@@ -4,9 +4,9 @@ use crate::support::schema;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use patrolint::input::source_map::SourceId;
-use patrolint::parse::tree::{Node, Value};
-use patrolint::parse::yaml;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::syntax::yaml;
 use serde_json::Value as Json;
 
 use crate::support::folder::folder;

@@ -3,15 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::input::RawFile;
-use patrolint::model::problem::Problem;
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::tree::{Node, Span, Value};
-use patrolint::rules::Outcome;
-use patrolint::rules::check;
-use patrolint::rules::registry::Registry;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::RawFile;
+use patrolint_lint::findings::{Outcome, check};
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::problem::Problem;
+use patrolint_model::syntax::tree::{Node, Span, Value};
+use patrolint_model::version::PatroniVersion;
 use serde_json::Value as Json;
 
 const RECORDED: &[u8] = include_bytes!("../../fixtures/oracle/schema/validate.jsonl.gz");

@@ -1,15 +1,15 @@
 //! Servers of the DCS that run on the hosts of members are lost with them.
 
-use patrolint::decision::losses::Gap;
-use patrolint::decision::prediction::{Question, Verdict, predict};
-use patrolint::decision::quorum::{Tolerance, report};
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
-use patrolint::input::RawFile;
-use patrolint::report::quorum::{json, text};
-use patrolint::report::terminal::{Detail, Look};
-use patrolint::words::prediction as words;
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::prediction::words;
+use patrolint_decision::losses::Gap;
+use patrolint_decision::prediction::{Question, Verdict, predict};
+use patrolint_decision::quorum::{Tolerance, report};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::world::World;
+use patrolint_formats::input::RawFile;
+use patrolint_output::quorum::{json, text};
 
 use crate::support::schema;
 
@@ -140,7 +140,7 @@ fn the_report_names_both_losses() {
     let world = World::collect(cluster, Given::default());
     let report = report(cluster, &world).expect("the keys are sound");
     let mut out = Vec::new();
-    patrolint::report::document::text::write(
+    patrolint_answer::document::text::write(
         &text::document(&report, Detail::Usual),
         Look::new(false, Some(140)),
         &mut out,

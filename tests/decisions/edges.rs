@@ -1,25 +1,27 @@
 //! Small clusters at the edges of comparisons, which captures and generated scenarios hardly ever meet.
 
-use patrolint::decision::quorum::commits::commit_quorum;
-use patrolint::decision::quorum::margins::margins_of;
-use patrolint::decision::quorum::overlap::overlap_of;
-use patrolint::model::command::CommandTarget;
+use patrolint_decision::quorum::commits::commit_quorum;
+use patrolint_decision::quorum::margins::margins_of;
+use patrolint_decision::quorum::overlap::overlap_of;
+use patrolint_model::command::CommandTarget;
 use std::fmt::Write as _;
 
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::leader::{LeaderOutcome, process_manual_failover_from_leader};
-use patrolint::decision::prediction::shutdown::LockIsFree;
-use patrolint::decision::prediction::{Gate, GateVerdict, Prediction, Question, Via, predict};
-use patrolint::decision::quorum::contest::Contest;
-use patrolint::decision::quorum::overlap::Overlap;
-use patrolint::decision::quorum::report;
-use patrolint::decision::quorum::seats::Reason;
-use patrolint::decision::quorum::situation::Situation;
-use patrolint::decision::sync_replication::process_sync_replication;
-use patrolint::evidence::ClusterSnapshot;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
-use patrolint::words::{gate, prediction, quorum as words, quorum_advice, step, ways};
+use patrolint_answer::prediction::{gate, step, ways, words};
+use patrolint_answer::quorum;
+use patrolint_answer::quorum::advice;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::leader::{LeaderOutcome, process_manual_failover_from_leader};
+use patrolint_decision::prediction::shutdown::LockIsFree;
+use patrolint_decision::prediction::{Gate, GateVerdict, Prediction, Question, Via, predict};
+use patrolint_decision::quorum::contest::Contest;
+use patrolint_decision::quorum::overlap::Overlap;
+use patrolint_decision::quorum::report;
+use patrolint_decision::quorum::seats::Reason;
+use patrolint_decision::quorum::situation::Situation;
+use patrolint_decision::sync_replication::process_sync_replication;
+use patrolint_evidence::snapshot::ClusterSnapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::world::World;
 use serde_json::{Value, json};
 
 use crate::support::cluster::cluster;
@@ -124,7 +126,7 @@ fn now_is_no_schedule() {
 #[test]
 fn a_former_leader_comes_back_if_nobody_else_may_lead() {
     let race = |snapshot: &ClusterSnapshot| {
-        let patrolint::decision::prediction::Prediction { evaluation, seen, .. } =
+        let patrolint_decision::prediction::Prediction { evaluation, seen, .. } =
             asked(snapshot, &switchover(Via::Dcs, ""));
         (gate::because(&evaluation.gates[3], &seen), evaluation.gates[3].racers().len())
     };
@@ -312,7 +314,7 @@ fn open_questions_are_tried_together() {
         "sync": r#"{"leader":"pg01","sync_standby":"pg02,pg03","quorum":1}"#,
     });
     let prediction = asked(&replicas(&[unknown(), unknown()], keys, json!({})), &switchover(Via::Dcs, "pg02"));
-    let missing: Vec<String> = prediction.depends_on.iter().map(|it| prediction::missing(&it.missing)).collect();
+    let missing: Vec<String> = prediction.depends_on.iter().map(|it| words::missing(&it.missing)).collect();
     assert_eq!(missing, ["the Patroni version of pg01, pg02, pg03", "the key /service/demo/config"]);
 }
 
@@ -345,7 +347,7 @@ fn an_overlap_names_up_to_eight() {
         let world = World::collect(&replicas(&[json!({})], keys, json!({})), Given::default());
         let situation = Situation::of(&world).expect("the keys are sound");
         match overlap_of(&situation, &commit_quorum(&situation)) {
-            Overlap::Holds(law) => words::law(&law),
+            Overlap::Holds(law) => quorum::words::law(&law),
             other => panic!("{other:?}"),
         }
     };
@@ -378,25 +380,19 @@ fn predictions_of_small_clusters() {
             }
         }
         for dependency in &prediction.depends_on {
-            let _ = writeln!(out, "depends on {}", prediction::missing(&dependency.missing));
-            for (value, outcome) in prediction::outcomes(dependency) {
+            let _ = writeln!(out, "depends on {}", words::missing(&dependency.missing));
+            for (value, outcome) in words::outcomes(dependency) {
                 let _ = writeln!(out, "  {value}: {outcome}");
             }
         }
         for it in &prediction.assumptions {
-            let _ = writeln!(
-                out,
-                "assumes {}; {}",
-                prediction::assumption(it),
-                prediction::otherwise(it).unwrap_or_default()
-            );
+            let _ = writeln!(out, "assumes {}; {}", words::assumption(it), words::otherwise(it).unwrap_or_default());
         }
         for way in &prediction.ways {
             let command = ways::command(&way.measure, &prediction.target).unwrap_or_default();
             let _ = writeln!(out, "way: {}; {command}; {}", ways::what(way), ways::way(way));
         }
-        let _ =
-            prediction.remarks.iter().try_for_each(|remark| writeln!(out, "remark: {}", prediction::remark(remark)));
+        let _ = prediction.remarks.iter().try_for_each(|remark| writeln!(out, "remark: {}", words::remark(remark)));
         let _ = writeln!(out, "bug: {:?}\n", prediction.known_bug.map(|bug| bug.fix.name));
     };
     let fine = || json!({});
@@ -485,41 +481,47 @@ fn quorums_of_small_clusters() {
         let _ = writeln!(out, "# {title}\nvotes needed: {:?}", report.votes_needed);
         let (needed, least, any) = (commits.needed, commits.least, commits.any_standby);
         let _ = writeln!(out, "acknowledgements: {needed}, at least {least}, of {:?}, any: {any}", commits.names);
-        let _ = commits.contradictions.iter().try_for_each(|it| writeln!(out, "but {}", words::contradiction(it)));
+        let _ =
+            commits.contradictions.iter().try_for_each(|it| writeln!(out, "but {}", quorum::words::contradiction(it)));
         let _ = match &report.overlap {
-            Overlap::NotAsked(why) => writeln!(out, "overlap: NotAsked({:?})", words::lawless(*why)),
-            Overlap::Holds(law) => writeln!(out, "overlap: Holds({:?})", words::law(law)),
+            Overlap::NotAsked(why) => writeln!(out, "overlap: NotAsked({:?})", quorum::words::lawless(*why)),
+            Overlap::Holds(law) => writeln!(out, "overlap: Holds({:?})", quorum::words::law(law)),
             broken @ Overlap::Broken { .. } => writeln!(out, "overlap: {broken:?}"),
         };
         let _ = writeln!(out, "survives: {:?}\nlater: {:?}", report.tolerance(), report.steady);
         for seat in report.seats() {
             let (has_seat, votes, commit, election) = (seat.has_seat, seat.votes, &seat.commit, &seat.election);
-            let _ = writeln!(out, "{} {}, seat: {has_seat}, votes: {votes}", seat.name, words::role(seat.role));
+            let _ = writeln!(out, "{} {}, seat: {has_seat}, votes: {votes}", seat.name, quorum::words::role(seat.role));
             let standings = [
-                ("commit", commit.counts, words::in_commits(&commit.because), &commit.reasons),
-                ("election", election.counts, words::in_elections(&election.because), &election.reasons),
+                ("commit", commit.counts, quorum::words::in_commits(&commit.because), &commit.reasons),
+                ("election", election.counts, quorum::words::in_elections(&election.because), &election.reasons),
             ];
             for (quorum, counts, because, reasons) in standings {
                 let reason = |reason: &Reason<'_>| {
-                    format!("{} ({})", words::fact(&reason.fact), words::source(reason.from, &situation))
+                    format!(
+                        "{} ({})",
+                        quorum::words::fact(&reason.fact),
+                        quorum::words::source(reason.from, &situation)
+                    )
                 };
                 let reasons: Vec<String> = reasons.iter().map(reason).collect();
                 let _ = writeln!(out, "  {quorum} {counts}: {because}; {}", reasons.join("; "));
             }
         }
         for it in &report.assumptions {
-            let _ = writeln!(out, "assumes {}", prediction::assumption(it));
+            let _ = writeln!(out, "assumes {}", words::assumption(it));
         }
         for it in &report.supposed {
-            let _ = writeln!(out, "assumes {}", words::supposition(it, &report));
+            let _ = writeln!(out, "assumes {}", quorum::words::supposition(it, &report));
         }
         for choice in &report.choices {
             let _ = writeln!(out, "synchronous_node_count {}: {:?}", choice.node_count, choice.tolerance);
         }
         for write in &report.outlook.writes {
-            let _ = writeln!(out, "loop {}: {}; {:?}", write.in_loop, words::written(&write.what), write.weaker);
+            let _ =
+                writeln!(out, "loop {}: {}; {:?}", write.in_loop, quorum::words::written(&write.what), write.weaker);
         }
-        let _ = report.outlook.stuck.iter().try_for_each(|it| writeln!(out, "stuck: {}", words::stuck(it)));
+        let _ = report.outlook.stuck.iter().try_for_each(|it| writeln!(out, "stuck: {}", quorum::words::stuck(it)));
         if let Some(margins) = &report.margins {
             let _ = writeln!(out, "worst alone: {:?}", margins.worst_alone());
             for (lost, outcome) in margins.outcomes() {
@@ -527,7 +529,7 @@ fn quorums_of_small_clusters() {
             }
         }
         let _ = report.advice().iter().try_for_each(|it| {
-            writeln!(out, "advice: {}", quorum_advice::suggestion(it, &CommandTarget::of_scope("demo", None), 3).text())
+            writeln!(out, "advice: {}", advice::suggestion(it, &CommandTarget::of_scope("demo", None), 3).text())
         });
         out.push('\n');
     };

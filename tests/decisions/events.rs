@@ -3,13 +3,13 @@
 use std::path::Path;
 use std::process::Command;
 
-use patrolint::decision::losses::{Commits, Gap};
-use patrolint::decision::prediction::evaluation::Outcome;
-use patrolint::decision::prediction::event::Event;
-use patrolint::decision::prediction::{Prediction, Question, Verdict, predict};
-use patrolint::evidence::ClusterSnapshot;
-use patrolint::evidence::node::Given;
-use patrolint::model::version::PatroniVersion;
+use patrolint_decision::losses::{Commits, Gap};
+use patrolint_decision::prediction::event::Event;
+use patrolint_decision::prediction::outcome::Outcome;
+use patrolint_decision::prediction::{Prediction, Question, Verdict, predict};
+use patrolint_evidence::snapshot::ClusterSnapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_model::version::PatroniVersion;
 
 use crate::support::cluster::healthy;
 use crate::support::schema;
@@ -95,7 +95,8 @@ fn failsafe_mode_needs_every_member_and_a_release_that_has_it() {
     let text = r#"{"pg01":"http://10.0.0.1:8008/patroni","pg02":"http://10.0.0.2:8008/patroni"}"#;
     let keys = &mut snapshot.dcs.as_mut().expect("it has keys").keys;
     let mut key = keys["config"].clone();
-    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, text).ok().map(Into::into), text.to_owned());
+    (key.json, key.value.0) =
+        (patrolint_model::syntax::json::parse(key.source, text).ok().map(Into::into), text.to_owned());
     keys.insert("failsafe".to_owned(), key);
     assert!(!steps_down(&snapshot, "4.1.5"));
     assert!(steps_down(&snapshot, "2.1.7"));

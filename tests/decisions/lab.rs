@@ -6,16 +6,16 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::prediction::evaluation::Outcome;
-use patrolint::decision::prediction::event::Event;
-use patrolint::decision::prediction::open::Assumption;
-use patrolint::decision::prediction::{Gate, GateReport, Prediction, Question, Verdict, Via, predict};
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::input::RawFile;
-use patrolint::model::time::{ParsedTime, parse_time};
-use patrolint::words::gate::message;
+use patrolint_answer::prediction::gate::message;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::prediction::event::Event;
+use patrolint_decision::prediction::open::Assumption;
+use patrolint_decision::prediction::outcome::Outcome;
+use patrolint_decision::prediction::{Gate, GateReport, Prediction, Question, Verdict, Via, predict};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::RawFile;
+use patrolint_model::time::{ParsedTime, parse_time};
 use serde_json::{Value, json};
 
 /// Actions that no snapshot can tell: capture, number of the action, why.
@@ -380,7 +380,7 @@ fn a_part_of_a_capture_never_leads_to_the_opposite() {
             if paths.is_empty() {
                 continue;
             }
-            let files = patrolint::input::offline::read(&paths).expect("the capture can be read");
+            let files = patrolint_formats::input::files::read(&paths).expect("the capture can be read");
             let snapshot = Snapshot::assemble(files).expect("it shows a cluster");
             assert_eq!(snapshot.clusters.len(), 1, "{name}, {parts:?}");
             for action in &actions {

@@ -3,15 +3,15 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::losses::{Commits, Gap, Losses};
-use patrolint::decision::prediction::{Question, Verdict, Via, predict};
-use patrolint::decision::quorum::report;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
-use patrolint::evidence::{ClusterSnapshot, Snapshot};
-use patrolint::input::offline;
-use patrolint::words::losses as words;
+use patrolint_answer::prediction::losses as words;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::losses::{Commits, Gap, Losses};
+use patrolint_decision::prediction::{Question, Verdict, Via, predict};
+use patrolint_decision::quorum::report;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
+use patrolint_evidence::world::World;
+use patrolint_formats::input::files;
 
 use crate::support::cluster::healthy;
 
@@ -71,7 +71,7 @@ fn a_member_that_does_not_stream_can_lack_commits() {
     let mut snapshot = healthy(2, "{}", "{}");
     let key = snapshot.dcs.as_mut().expect("it has keys").keys.get_mut("members/pg02").expect("it is a member");
     let text = key.value.0.replace("streaming", "in archive recovery").replace("1000", "900");
-    (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
+    (key.json, key.value.0) = (patrolint_model::syntax::json::parse(key.source, &text).ok().map(Into::into), text);
     match losses(&snapshot, &change(Kind::Switchover, "pg02")).commits {
         Commits::AtRisk { members, limit: None } => {
             assert_eq!((members[0].name.as_str(), members[0].bytes), ("pg02", 100))
@@ -86,7 +86,7 @@ fn commits_are_promised_only_if_enough_voters_have_the_leaders_position() {
     for (name, is_promised) in [("members/pg02", true), ("members/pg03", false)] {
         let key = snapshot.dcs.as_mut().expect("it has keys").keys.get_mut(name).expect("it is a member");
         let text = key.value.0.replace("1000", "900");
-        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
+        (key.json, key.value.0) = (patrolint_model::syntax::json::parse(key.source, &text).ok().map(Into::into), text);
         assert_eq!(losses(&snapshot, &crash(&[])).commits == Commits::Kept, is_promised, "{name}");
     }
 }
@@ -99,7 +99,7 @@ fn a_member_that_is_ahead_on_an_old_timeline_lacks_commits() {
             "members/pg03" => key.value.0.replace("1000", "9000").replace("streaming", "in archive recovery"),
             _ => key.value.0.replace("\"timeline\":1", "\"timeline\":2"),
         };
-        (key.json, key.value.0) = (patrolint::parse::json::parse(key.source, &text).ok().map(Into::into), text);
+        (key.json, key.value.0) = (patrolint_model::syntax::json::parse(key.source, &text).ok().map(Into::into), text);
     }
     assert!(sentences(&snapshot, &crash(&[])).starts_with("Data loss is possible. pg03"));
 }
@@ -120,7 +120,7 @@ fn a_crash_costs_what_quorum_names() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captured");
     for folder in fs::read_dir(root).expect("a folder") {
         let folder = folder.expect("an entry").path();
-        let files = offline::read(&[folder.to_string_lossy().into_owned()]).expect("the capture can be read");
+        let files = files::read(&[folder.to_string_lossy().into_owned()]).expect("the capture can be read");
         let snapshot = Snapshot::assemble(files).expect("it is a capture");
         let cluster = &snapshot.clusters[0];
         let prediction = predict(cluster, &crash(&[]), Given::default());

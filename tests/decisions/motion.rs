@@ -1,12 +1,12 @@
 //! Positions that grow until the leader dies: whoever wins at positions that are possible then is among those named.
 
-use patrolint::analysis::loading;
-use patrolint::decision::motion;
-use patrolint::decision::prediction::evaluation::evaluate;
-use patrolint::decision::prediction::open::{Fact, undecided};
-use patrolint::decision::prediction::{Question, catching_up};
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
+use patrolint_decision::motion;
+use patrolint_decision::prediction::evaluation::evaluate;
+use patrolint_decision::prediction::open::{Fact, undecided};
+use patrolint_decision::prediction::{Question, catching_up};
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::world::World;
+use patrolint_incidents::loading;
 use serde_json::{Value, json};
 
 use crate::decisions::quorum::lines;

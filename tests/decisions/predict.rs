@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use patrolint::evidence::Snapshot;
-use patrolint::input::offline;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::input::files;
 use serde_json::{Value, json};
 
 const BUG: &str = "fixtures/captured/quorum-405-3n-nc1";
@@ -600,7 +600,7 @@ fn no_password_of_a_capture_is_ever_shown() {
             let (_, stdout, stderr) = patrolint(&arguments);
             outputs.push(stdout + &stderr);
         }
-        let files = offline::read(std::slice::from_ref(&path)).expect("the capture can be read");
+        let files = files::read(std::slice::from_ref(&path)).expect("the capture can be read");
         outputs.push(format!("{files:?}"));
         outputs.push(format!("{:#?}", Snapshot::assemble(files).expect("the capture is understood")));
         for password in &passwords {

@@ -1,8 +1,8 @@
 //! `quorum`: what is folded over bit masks equals the whole race, loss by loss, and the laws that it rests on.
 
 use crate::support::schema;
-use patrolint::decision::quorum::commits::commit_quorum;
-use patrolint::decision::quorum::margins::margins_of;
+use patrolint_decision::quorum::commits::commit_quorum;
+use patrolint_decision::quorum::margins::margins_of;
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::Read;
@@ -10,29 +10,28 @@ use std::path::Path;
 use std::process::Command;
 
 use flate2::read::GzDecoder;
-use patrolint::decision::case_insensitive_set::CaseInsensitiveSet;
-use patrolint::decision::prediction::Question;
-use patrolint::decision::prediction::evaluation::evaluate;
-use patrolint::decision::quorum::commits::CommitQuorum;
-use patrolint::decision::quorum::contest::{Contest, Nodes};
-use patrolint::decision::quorum::margins::{Property, Writes, collapse};
-use patrolint::decision::quorum::report;
-use patrolint::decision::quorum::seats::{Source, seats};
-use patrolint::decision::quorum::situation::{Mode, Situation};
-use patrolint::decision::quorum_state::QuorumState;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
-use patrolint::evidence::{ClusterSnapshot, RestAnswer};
-use patrolint::model::behaviour::Behaviours;
-use patrolint::model::cluster::MemberStatus;
-use patrolint::model::dcs_key::RawValue;
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::json;
-use patrolint::report::quorum::json as json_report;
-use patrolint::report::quorum::names::set_text;
-use patrolint::report::quorum::text;
-use patrolint::report::terminal::{Detail, Look};
-use patrolint::words::quorum as words;
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::quorum::words;
+use patrolint_decision::case_insensitive_set::CaseInsensitiveSet;
+use patrolint_decision::prediction::Question;
+use patrolint_decision::prediction::evaluation::evaluate;
+use patrolint_decision::quorum::commits::CommitQuorum;
+use patrolint_decision::quorum::contest::{Contest, Nodes};
+use patrolint_decision::quorum::margins::{Property, Writes, collapse};
+use patrolint_decision::quorum::report;
+use patrolint_decision::quorum::seats::{Source, seats};
+use patrolint_decision::quorum::situation::{Mode, Situation};
+use patrolint_decision::quorum_state::QuorumState;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::{ClusterSnapshot, RestAnswer};
+use patrolint_evidence::world::World;
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::cluster::MemberStatus;
+use patrolint_model::dcs_key::RawValue;
+use patrolint_model::syntax::json;
+use patrolint_model::version::PatroniVersion;
+use patrolint_output::quorum::names::set_text;
+use patrolint_output::quorum::{json as json_report, text};
 use proptest::prelude::*;
 use serde_json::Value;
 
@@ -85,7 +84,7 @@ fn any_cluster_gets_a_report() {
         let Ok(report) = report(&snapshot, &world) else { continue };
         for (width, detail) in [(80, Detail::Usual), (80, Detail::Full), (140, Detail::Full)] {
             let mut out = Vec::new();
-            patrolint::report::document::text::write(
+            patrolint_answer::document::text::write(
                 &text::document(&report, detail),
                 Look::new(true, Some(width)),
                 &mut out,

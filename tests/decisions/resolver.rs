@@ -13,10 +13,10 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use flate2::read::GzDecoder;
-use patrolint::decision::case_insensitive_set::CaseInsensitiveSet;
-use patrolint::decision::quorum_state::{QuorumState, Resolution, TransitionKind};
-use patrolint::model::behaviour::Behaviours;
-use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
+use patrolint_decision::case_insensitive_set::CaseInsensitiveSet;
+use patrolint_decision::quorum_state::{QuorumState, Resolution, TransitionKind};
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 use proptest::prelude::*;
 use serde_json::Value;
 
@@ -120,7 +120,7 @@ proptest! {
                 state.apply(transition);
             }
         }
-        // Now and then Patroni is stuck: `settles_or_is_stuck` in src/decision/quorum_state.rs has such states.
+        // Now and then Patroni is stuck: `settles_or_is_stuck` in crates/decision/src/quorum_state.rs has such states.
         let settlement = state.settle(behaviours);
         prop_assert!(!settlement.is_settled || is_best(&settlement.end), "{:?}", settlement);
     }

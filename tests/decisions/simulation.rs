@@ -10,8 +10,8 @@ mod search;
 
 use std::collections::BTreeMap;
 
-use patrolint::decision::simulation::journal::{Exposure, Happening};
-use patrolint::words::simulation::happening;
+use patrolint_answer::prediction::simulation::happening;
+use patrolint_decision::simulation::journal::{Exposure, Happening};
 use search::{Breach, Sequence, Stall};
 use serde_json::{Value, json};
 

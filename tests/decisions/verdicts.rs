@@ -17,8 +17,8 @@ use std::thread;
 
 use crate::configuration::merging::OF_CONFIGURATION;
 use flate2::read::GzDecoder;
-use patrolint::model::behaviour::{Behaviour, Behaviours, OLDEST_COVERED, Row, TABLE};
-use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
+use patrolint_model::behaviour::{Behaviour, Behaviours, OLDEST_COVERED, Row, TABLE};
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 use regex::Regex;
 use serde_json::Value;
 

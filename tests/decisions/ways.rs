@@ -3,18 +3,19 @@
 
 use std::collections::BTreeSet;
 
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::losses::Gap;
-use patrolint::decision::prediction::evaluation::{Evaluation, evaluate};
-use patrolint::decision::prediction::event::Event;
-use patrolint::decision::prediction::measure::Measure;
-use patrolint::decision::prediction::ways::Way;
-use patrolint::decision::prediction::{Prediction, Question, Via, predict};
-use patrolint::evidence::node::Given;
-use patrolint::evidence::world::World;
-use patrolint::model::cluster::Restriction;
-use patrolint::parse::tree::Value as Setting;
-use patrolint::words::{losses as losses_words, ways as words};
+use patrolint_answer::prediction::{losses as losses_words, ways as words};
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::losses::Gap;
+use patrolint_decision::prediction::evaluation::evaluate;
+use patrolint_decision::prediction::event::Event;
+use patrolint_decision::prediction::measure::Measure;
+use patrolint_decision::prediction::outcome::Evaluation;
+use patrolint_decision::prediction::ways::Way;
+use patrolint_decision::prediction::{Prediction, Question, Via, predict};
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::world::World;
+use patrolint_model::cluster::Restriction;
+use patrolint_model::syntax::tree::Value as Setting;
 use serde_json::{Map, Value, json};
 
 use crate::support::cluster::cluster;
@@ -40,7 +41,7 @@ impl Input {
         predict(&self.snapshot(), question, Given::default())
     }
 
-    fn snapshot(&self) -> patrolint::evidence::ClusterSnapshot {
+    fn snapshot(&self) -> patrolint_evidence::snapshot::ClusterSnapshot {
         let mut dcs = json!({
             "config": Value::Object(self.config.clone()).to_string(),
             "initialize": "1", "status": r#"{"optime":9000000}"#, "history": "[]",

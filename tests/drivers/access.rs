@@ -7,9 +7,10 @@
 use std::io::{self, BufRead, Write};
 use std::process::ExitCode;
 
-use patrolint::decision::access::{Access, Origin, Request, Target, access};
-use patrolint::model::postgresql::hba::{self, Addresses, Connection, Record, Rule};
-use patrolint::parse::hba::{Value, lines};
+use patrolint_decision::access::{Access, Origin, Request, Target, access};
+use patrolint_model::postgresql::hba;
+use patrolint_model::postgresql::hba::{Addresses, Connection, Record, Rule};
+use patrolint_model::syntax::hba::{Value, lines};
 use serde_json::{Value as Json, json};
 
 fn main() -> ExitCode {

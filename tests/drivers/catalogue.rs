@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use patrolint::logs::message::catalogue::{EntryOrigin, RECORDED};
-use patrolint::logs::message::matcher::{KnownMessage, Writer};
+use patrolint_logs::message::catalogue::{EntryOrigin, RECORDED};
+use patrolint_logs::message::matcher::{KnownMessage, Writer};
 
 #[derive(Default)]
 struct Counts {

@@ -8,11 +8,11 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead, Write};
 use std::process::ExitCode;
 
-use patrolint::analysis::loading;
-use patrolint::evidence::{ClusterSnapshot, Snapshot};
-use patrolint::input::RawFile;
 use patrolint::prediction::{Question, Verdict};
 use patrolint::{File, Given, Options};
+use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
+use patrolint_formats::input::RawFile;
+use patrolint_incidents::loading;
 use serde_json::{Value as Json, json};
 
 fn main() -> ExitCode {
@@ -86,7 +86,7 @@ fn differing(one: &ClusterSnapshot, two: &ClusterSnapshot) -> Option<String> {
     let (one, two) = (keys(one), keys(two));
     let is_of_all = |name: &str| name.starts_with("members/") || matches!(name, "leader" | "status" | "sync");
     let value = |keys: &[(String, _)], name: &str| {
-        let key: Option<&patrolint::model::dcs_key::DcsKey> =
+        let key: Option<&patrolint_model::dcs_key::DcsKey> =
             keys.iter().find(|(known, _)| known == name).map(|(_, key)| key);
         key.and_then(|key| key.json.clone())
     };

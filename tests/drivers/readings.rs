@@ -6,13 +6,15 @@
 use std::io::{self, BufRead, Write};
 use std::process::ExitCode;
 
-use patrolint::input::source_map::{SourceId, SourceMap};
-use patrolint::model::behaviour::Behaviours;
-use patrolint::model::config::effective::{self, Environment, Given};
-use patrolint::model::config::role::ServerRole;
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::tree::{Node, Value};
-use patrolint::parse::{json, python, yaml};
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::config::effective;
+use patrolint_model::config::effective::{Environment, Given};
+use patrolint_model::config::role::ServerRole;
+use patrolint_model::source_map::{SourceId, SourceMap};
+use patrolint_model::syntax;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::syntax::{python, yaml};
+use patrolint_model::version::PatroniVersion;
 use serde_json::{Value as Json, json};
 
 /// Where the texts of records would stand; nothing points there.
@@ -74,7 +76,7 @@ pub fn configuration_difference_with(
 ) -> Option<String> {
     let mut sources = SourceMap::default();
     let environment = record["environment"].as_str().map(|text| Environment::read(&mut sources, "environment", text));
-    let dynamic = record["dynamic"].as_str().and_then(|text| json::parse(NOWHERE, text).ok());
+    let dynamic = record["dynamic"].as_str().and_then(|text| syntax::json::parse(NOWHERE, text).ok());
     let mut files = Vec::new();
     for file in record["files"].as_array().into_iter().flatten() {
         files.push(yaml::parse(NOWHERE, file[1].as_str().unwrap_or_default()));

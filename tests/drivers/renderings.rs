@@ -3,8 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
-use patrolint::deployment::ansible;
-use patrolint::input::RawFile;
+use patrolint_formats::input::RawFile;
+use patrolint_repositories::ansible;
 use serde_json::json;
 
 fn main() -> std::io::Result<()> {

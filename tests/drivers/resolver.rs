@@ -6,10 +6,10 @@
 use std::io::{self, BufRead, BufWriter, Write};
 use std::process::ExitCode;
 
-use patrolint::decision::case_insensitive_set::CaseInsensitiveSet;
-use patrolint::decision::quorum_state::{QuorumState, Transition};
-use patrolint::model::behaviour::Behaviours;
-use patrolint::model::version::PatroniVersion;
+use patrolint_decision::case_insensitive_set::CaseInsensitiveSet;
+use patrolint_decision::quorum_state::{QuorumState, Transition};
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::version::PatroniVersion;
 use serde_json::{Value, json};
 
 fn main() -> ExitCode {

@@ -3,37 +3,39 @@
 use std::hash::RandomState;
 use std::sync::LazyLock;
 
-use patrolint::analysis::change::diff_of;
-use patrolint::analysis::loading;
-use patrolint::analysis::plan::check_plan;
-use patrolint::analysis::plan::plan_maintenance;
-use patrolint::analysis::plan::unmet;
-use patrolint::decision::quorum::Site;
-use patrolint::decision::quorum::situation::Mode;
-use patrolint::decision::standby_names::StandbyNames;
-use patrolint::evidence::Snapshot;
-use patrolint::input::source_map::{SourceId, SourceMap, is_steering};
-use patrolint::input::{RawFile, offline};
-use patrolint::model::config::edit::{Edits, edited};
-use patrolint::model::config::effective::Environment;
-use patrolint::model::disclosure::{self, Origin};
-use patrolint::model::postgresql::hba;
-use patrolint::parse::hba::lines;
-use patrolint::parse::secrets::prose;
-use patrolint::parse::{dateutil, edit, fleet, json, template, yaml};
 use patrolint::plan::Goal;
 use patrolint::prediction::{Event, Question};
-use patrolint::report::fleet::line::Subject;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::format_names::FormatError;
-use patrolint::report::frame::CoveredReport;
-use patrolint::report::prediction::releases::predict_for_releases;
-use patrolint::report::{check, message, plan, prediction};
-use patrolint::rules::baseline::Baseline;
-use patrolint::rules::registry::Registry;
-use patrolint::rules::settings::{Home, Settings};
 use patrolint::{AnalysisError, Assumed, Detail, File, Look, Options, Survey};
+use patrolint_answer::format::{Format, FormatError};
+use patrolint_decision::quorum::Site;
+use patrolint_decision::quorum::situation::Mode;
+use patrolint_decision::standby_names::StandbyNames;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::input::{RawFile, files};
+use patrolint_formats::{fleet, template};
+use patrolint_incidents::loading;
+use patrolint_incidents::message;
+use patrolint_lint::check;
+use patrolint_lint::findings::suppression::baseline::Baseline;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::settings::{Home, Settings};
+use patrolint_model::config::edit::{Edits, edited};
+use patrolint_model::config::effective::Environment;
+use patrolint_model::disclosure;
+use patrolint_model::disclosure::Origin;
+use patrolint_model::postgresql::hba;
+use patrolint_model::secrets::prose;
+use patrolint_model::source_map::{SourceId, SourceMap, is_steering};
+use patrolint_model::syntax::hba::lines;
+use patrolint_model::syntax::{dateutil, edit, json, yaml};
+use patrolint_output::fleet::line::Subject;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::prediction;
+use patrolint_output::prediction::releases::predict_for_releases;
+use patrolint_output::report::Report;
+use patrolint_plans::diff::comparison::diff_of;
+use patrolint_plans::plan;
+use patrolint_plans::planner::{check_plan, plan_maintenance, unmet};
 
 /// What begins a file, as `tail` and `head` write it: `==> dump.json <==`.
 const HEAD: &str = "==> ";
@@ -47,7 +49,7 @@ pub fn parse(bytes: &[u8], turn: usize) {
     let (name, text) = whole.strip_prefix(HEAD).and_then(|rest| rest.split_once(" <==\n")).unwrap_or(("-", &whole));
     let bytes = bytes.get(whole.len() - text.len()..).unwrap_or(bytes);
     let file = RawFile { name: name.to_owned(), bytes: bytes.to_vec(), named: true, unread: None };
-    let files = offline::unpacked(file, &mut offline::room::Room::default());
+    let files = files::unpacked(file, &mut files::room::Room::default());
     match turn % TURNS {
         0 => drop(fleet::cut(name, &mut &*bytes, &mut |_| Ok(()))),
         1 => drop(Environment::read(&mut SourceMap::default(), name, text)),
@@ -86,16 +88,19 @@ pub fn parse(bytes: &[u8], turn: usize) {
         }
         #[cfg(feature = "online")]
         11 => {
-            use patrolint::model::config::{connection, postgres_access::PostgresAccess};
-            let _ = patrolint::parse::connection_string::parameters(text);
+            use patrolint_live::connection;
+            use patrolint_live::connection::postgres_access::PostgresAccess;
+            let _ = patrolint_live::connection::connection_string::parameters(text);
             if let Ok(settings) = connection::settings(&files, None) {
                 let _ = (connection::connection(&settings, text.strip_prefix("--dcs ")), PostgresAccess::of(&settings));
             }
-            let _ = (patrolint::capture::redacted_configuration(bytes), patrolint::capture::file_name(name));
-            let _ = patrolint::capture::bundle::write(files, 0, Vec::new());
+            let _ = (patrolint_live::capture::redacted_configuration(bytes), patrolint_live::capture::file_name(name));
+            let _ = patrolint_live::capture::bundle::write(files, 0, Vec::new());
         }
         #[cfg(feature = "online")]
-        12 if (turn / TURNS).is_multiple_of(2) => drop(patrolint::capture::Picture::default().add_logs(".", files)),
+        12 if (turn / TURNS).is_multiple_of(2) => {
+            drop(patrolint_live::capture::Picture::default().add_logs(".", files))
+        }
         #[cfg(feature = "online")]
         12 => receive(text),
         _ => drop(Snapshot::assemble(files)),
@@ -105,7 +110,7 @@ pub fn parse(bytes: &[u8], turn: usize) {
 /// Reads a text as the answer of a DCS.
 #[cfg(feature = "online")]
 fn receive(text: &str) {
-    use patrolint::input::online::{consul, etcd2, etcd3, server_words};
+    use patrolint_live::client::{consul, etcd2, etcd3, server_words};
     for part in text.split('"') {
         let _ = (server_words::message(part), server_words::alarm(part), server_words::version(part));
     }
@@ -135,7 +140,7 @@ fn ask(text: &str, facts: &[Assumed], question: usize, variant: usize) -> Result
         }
         2 => type_in(text),
         3 => write(Report::Configuration(analysis()?.show())),
-        4 => write(Report::Overview(patrolint::report::overview::Report(analysis()?.overview()))),
+        4 => write(Report::Overview(patrolint_answer::overview::Report(analysis()?.overview()))),
         5 => write(Report::Quorum(Box::new(analysis()?.quorum()?))),
         6..10 => {
             let (analysis, traces) = (analysis()?, question == 6);
@@ -225,7 +230,7 @@ fn goal_of(variant: usize) -> Goal {
 fn type_in(text: &str) {
     let text = text.rsplit(" <==\n").next().unwrap_or(text);
     let Ok(analysis) = loading::load([File::new("patroni.yml", text)], Options::default()) else { return };
-    let buffer = patrolint::editor::Buffer::new("patroni.yml", text, analysis);
+    let buffer = patrolint_lint::editor::Buffer::new("patroni.yml", text, analysis);
     let _ = (buffer.diagnostics(), buffer.fixes("", 0, usize::MAX));
     for at in (1..4).map(|turn| (text.len() * turn % (text.lines().count() + 1), turn * turn * turn)) {
         let _ = (buffer.hover(at), buffer.completions(at), buffer.pages(at));

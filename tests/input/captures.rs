@@ -6,14 +6,15 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::{ClusterSnapshot, DcsKind, RestAnswer, Snapshot, SnapshotError};
-use patrolint::input::RawFile;
-use patrolint::input::offline;
-use patrolint::model::problem::Problem;
-use patrolint::model::severity::Severity;
-use patrolint::rules::Outcome;
-use patrolint::rules::registry::Registry;
+use patrolint_evidence::assemble::SnapshotError;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::{ClusterSnapshot, RestAnswer, Snapshot};
+use patrolint_formats::dump::DcsKind;
+use patrolint_formats::input::{RawFile, files};
+use patrolint_lint::findings::Outcome;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::problem::Problem;
+use patrolint_model::severity::Severity;
 use proptest::prelude::*;
 use serde_json::Value;
 
@@ -32,7 +33,7 @@ fn json(path: &Path) -> Option<Value> {
 
 fn assemble(paths: &[PathBuf]) -> Result<Snapshot, SnapshotError> {
     let paths: Vec<String> = paths.iter().map(|path| path.to_str().expect("UTF-8").to_owned()).collect();
-    Snapshot::assemble(offline::read(&paths).expect("fixtures are readable"))
+    Snapshot::assemble(files::read(&paths).expect("fixtures are readable"))
 }
 
 fn only(snapshot: &Snapshot) -> &ClusterSnapshot {
@@ -319,7 +320,7 @@ fn found(files: &[(&str, &str)]) -> Snapshot {
 
 /// The findings above a note, as `CODE FILE:LINE`.
 fn findings(snapshot: &Snapshot) -> Vec<String> {
-    let outcomes = patrolint::rules::check(&Registry::builtin(), snapshot, Given::default());
+    let outcomes = patrolint_lint::findings::check(&Registry::builtin(), snapshot, Given::default());
     let findings = outcomes.into_iter().filter_map(|(_, _, outcome)| match outcome {
         Outcome::Checked(findings) => Some(findings),
         _ => None,
@@ -544,7 +545,7 @@ proptest! {
 fn every_section_of_a_host_is_expected() {
     use std::collections::BTreeSet;
 
-    let read = patrolint::input::online::host::section_names().map(|name| (name, true));
-    let expected = patrolint::evidence::probe_validation::expected_host_sections();
+    let read = patrolint_live::host::section_names().map(|name| (name, true));
+    let expected = patrolint_evidence::probe_validation::expected_host_sections();
     assert_eq!(BTreeSet::from_iter(expected), BTreeSet::from_iter(read));
 }

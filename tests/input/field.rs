@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};
 
-use patrolint::model::version::PatroniVersion;
+use patrolint_model::version::PatroniVersion;
 use serde_json::{Value, json};
 
 /// What came of one run in the folder of a case.

@@ -3,11 +3,11 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use patrolint::analysis::loading;
-use patrolint::analysis::selection::covered;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
 use patrolint::{Detail, File, Look, Options};
+use patrolint_answer::format::Format;
+use patrolint_incidents::loading;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
 
 use crate::support::folder::folder;
 

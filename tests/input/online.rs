@@ -304,7 +304,7 @@ fn a_capture_says_what_the_live_cluster_said() {
     let online = report(&["check", "--online", "-c", configuration, "--format", "json"]);
     assert_eq!(online, report(&["check", bundle, "--format", "json"]));
     assert_ne!(online.0, json!([]), "the known bug is found at least");
-    let files = patrolint::input::offline::read(&[bundle.to_owned()]).expect("it was written");
+    let files = patrolint_formats::input::files::read(&[bundle.to_owned()]).expect("it was written");
     let has = |text: &str| files.iter().any(|file| String::from_utf8_lossy(&file.bytes).contains(text));
     assert!(!has(PASSWORD) && has("sha256:") && has("patroni_postgres_running{scope=\"demo\",name=\"pg1\"} 1"));
     assert!(files.iter().any(|file| file.name.ends_with("demo/config/pg1/patroni.yml")));
@@ -342,7 +342,7 @@ fn a_capture_has_the_configuration_from_several_files_and_the_environment() {
     let saved = capture(&folder, &source);
     assert_ne!(live, without);
     assert_eq!(listed(&["check", &saved], "/findings", "code"), live);
-    let files = patrolint::input::offline::read(&[saved]).expect("it was written");
+    let files = patrolint_formats::input::files::read(&[saved]).expect("it was written");
     let configuration = files.iter().find(|file| file.name.ends_with("config/pg1/patroni.yml")).expect("it has one");
     let text = String::from_utf8_lossy(&configuration.bytes);
     let marks: BTreeSet<&str> = text.lines().filter(|line| line.contains("\"password\"")).collect();
@@ -384,7 +384,7 @@ fn install_member(folder: &Path, name: &str, dcs_port: u16, archive_command: &st
 
 /// The text of each file in a capture whose name has this part.
 fn captured_texts(capture: &str, part: &str) -> Vec<String> {
-    let files = patrolint::input::offline::read(&[capture.to_owned()]).expect("it was written");
+    let files = patrolint_formats::input::files::read(&[capture.to_owned()]).expect("it was written");
     let wanted = files.into_iter().filter(|file| file.name[capture.len()..].contains(part));
     wanted.map(|file| String::from_utf8(file.bytes).expect("it is text")).collect()
 }

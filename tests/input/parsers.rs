@@ -1,9 +1,10 @@
 //! Laws of the parsers on any text.
 
-use patrolint::input::source_map::SourceId;
-use patrolint::model::disclosure::{self, Origin};
-use patrolint::parse::tree::{Node, Span, Style, Value};
-use patrolint::parse::{environment, json, python, yaml};
+use patrolint_model::disclosure;
+use patrolint_model::disclosure::Origin;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::{Node, Span, Style, Value};
+use patrolint_model::syntax::{environment, json, python, yaml};
 use proptest::prelude::*;
 
 /// Pieces of which texts that are nearly YAML or JSON come.

@@ -8,25 +8,25 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use base64::Engine as _;
-use patrolint::analysis::loading;
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::evidence::node_configuration::nodes;
-use patrolint::input::RawFile;
-use patrolint::input::source_map::SourceMap;
-use patrolint::model::config::effective::Environment;
-use patrolint::model::config::schema::keys;
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::secrets::prose;
-use patrolint::report::check::judged;
-use patrolint::report::configuration;
-use patrolint::report::format;
-use patrolint::report::frame::CoveredReport;
-use patrolint::report::message;
-use patrolint::report::terminal::{Detail, Look};
-use patrolint::rules::registry::Registry;
-use patrolint::rules::settings::Settings;
 use patrolint::{File, Options};
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format;
+use patrolint_evidence::node_configuration::nodes;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::RawFile;
+use patrolint_incidents::{loading, message};
+use patrolint_lint::check::judged;
+use patrolint_lint::configuration;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::settings::Settings;
+use patrolint_model::config::effective::Environment;
+use patrolint_model::config::schema::keys;
+use patrolint_model::secrets::prose;
+use patrolint_model::source_map::SourceMap;
+use patrolint_model::version::PatroniVersion;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report;
 use rayon::prelude::*;
 
 #[cfg(feature = "online")]
@@ -245,13 +245,13 @@ fn outputs(registry: &Registry, name: &str, input: &str) -> String {
     let mut seen = format!("{snapshot:?}");
     seen.extend(snapshot.sources.iter().map(|(_, source)| &*source.text));
     #[cfg(feature = "online")]
-    seen.push_str(&patrolint::capture::redacted_configuration(input.as_bytes()));
+    seen.push_str(&patrolint_live::capture::redacted_configuration(input.as_bytes()));
     let judged = judged(&snapshot, registry, Given::default(), &Settings::default());
     seen.push_str(&format!("{judged:?}"));
     let mut out = Vec::new();
     let reports = [
-        format::Report::Findings(judged),
-        format::Report::Configuration(configuration::shown(
+        report::Report::Findings(judged),
+        report::Report::Configuration(configuration::shown(
             nodes(&snapshot, Given::default()),
             None,
             &snapshot.sources,
@@ -264,7 +264,7 @@ fn outputs(registry: &Registry, name: &str, input: &str) -> String {
 }
 
 /// Writes a report in every format that it has.
-fn write(report: format::Report<'_>, out: &mut Vec<u8>) {
+fn write(report: report::Report<'_>, out: &mut Vec<u8>) {
     let report = CoveredReport::without_snapshot(report);
     for &format in format::Format::ALL {
         match report.write(format, Look::new(false, None), Detail::Full, out) {
@@ -458,10 +458,10 @@ fn explained(text: &str) -> String {
 fn diagnosed(text: &str) -> String {
     let mut out = Vec::new();
     if let Ok(diagnosis) = loading::diagnose([File::new("ticket.txt", text)], Options::default(), Default::default()) {
-        write(format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
+        write(report::Report::Diagnosis(Box::new(diagnosis)), &mut out);
     }
     if let Ok(analysis) = loading::load([File::new("ticket.txt", text)], Options::default()) {
-        write(format::Report::Findings(analysis.check()), &mut out);
+        write(report::Report::Findings(analysis.check()), &mut out);
     }
     String::from_utf8_lossy(&out).into_owned()
 }
@@ -526,7 +526,7 @@ fn a_secret_that_looks_like_a_word_is_in_no_diagnosis() {
         let text = text.replace('§', &secret);
         let diagnosis =
             loading::diagnose([File::new("ticket.txt", text.as_str())], Options::default(), Default::default());
-        write(format::Report::Diagnosis(Box::new(diagnosis.expect("it shows an incident"))), &mut out);
+        write(report::Report::Diagnosis(Box::new(diagnosis.expect("it shows an incident"))), &mut out);
         assert_silent(&String::from_utf8_lossy(&out), &secret, &text);
     }
 }
@@ -535,7 +535,7 @@ fn a_secret_that_looks_like_a_word_is_in_no_diagnosis() {
 #[cfg(feature = "online")]
 fn captured_logs(files: Vec<(String, Vec<u8>)>) -> (Vec<RawFile>, Vec<String>) {
     let files = files.into_iter().map(|(name, bytes)| RawFile { name, bytes, ..RawFile::default() });
-    let mut picture = patrolint::capture::Picture::default();
+    let mut picture = patrolint_live::capture::Picture::default();
     let left_out = picture.add_logs("logs", files.collect());
     (picture.files, left_out)
 }
@@ -585,7 +585,7 @@ fn the_logs_of_a_capture_show_the_same_incidents() {
     let incidents = |files: Vec<File>| {
         let report = loading::diagnose(files, Options::default(), Default::default()).ok()?;
         let mut out = Vec::new();
-        let report = CoveredReport::without_snapshot(format::Report::Diagnosis(Box::new(report)));
+        let report = CoveredReport::without_snapshot(report::Report::Diagnosis(Box::new(report)));
         report.write(format::Format::Json, Look::new(false, None), Detail::Full, &mut out).expect("memory takes it");
         let report: serde_json::Value = serde_json::from_slice(&out).expect("it is JSON");
         let fields =
@@ -664,10 +664,10 @@ fn no_secret_in_a_ticket_appears_in_any_output() {
         if let Ok(diagnosis) =
             loading::diagnose([File::new(*name, text.as_str())], Options::default(), Default::default())
         {
-            write(format::Report::Diagnosis(Box::new(diagnosis)), &mut out);
+            write(report::Report::Diagnosis(Box::new(diagnosis)), &mut out);
         }
         if let Ok(analysis) = loading::load([File::new(*name, text.as_str())], Options::default()) {
-            write(format::Report::Findings(analysis.check()), &mut out);
+            write(report::Report::Findings(analysis.check()), &mut out);
         }
         assert!(!out.is_empty(), "{text}");
         assert_silent(&String::from_utf8_lossy(&out), &secret, &text);

@@ -1,16 +1,16 @@
 //! What a ticket holds is evidence, whatever printed it: `show cluster` and predictions change with it, and never contradict it.
 
-use patrolint::analysis::Analysis;
-use patrolint::analysis::loading;
-use patrolint::analysis::selection::covered;
-use patrolint::decision::prediction::open::Assumption;
 use patrolint::prediction::{Question, Verdict};
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
-use patrolint::report::overview::Report as Clusters;
-use patrolint::report::terminal::{Detail, Look};
 use patrolint::{File, Options};
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format::Format;
+use patrolint_answer::overview::Report as Clusters;
+use patrolint_decision::prediction::open::Assumption;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::Analysis;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
 use serde_json::Value;
 
 use crate::support::schema;
@@ -169,7 +169,7 @@ fn a_position_that_no_input_shows_is_not_made_up() {
             assert_ne!(prediction.verdict, Verdict::Refused, "{question:?}");
             let mut out = Vec::new();
             let report =
-                covered(&input, Report::Prediction(Box::new(patrolint::report::prediction::Report::new(prediction))));
+                covered(&input, Report::Prediction(Box::new(patrolint_output::prediction::Report::new(prediction))));
             report.write(Format::Text, Look::new(false, None), Detail::Usual, &mut out).expect("memory takes it");
             let text = String::from_utf8(out).expect("it is a text");
             let number = text.split(|letter: char| !letter.is_ascii_digit()).find(|number| 9 < number.len());

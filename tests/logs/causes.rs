@@ -3,13 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::loading;
-use patrolint::diagnosis::Outcome;
-use patrolint::diagnosis::cause::Cause;
-use patrolint::diagnosis::chain::LinkStrength;
-use patrolint::report::diagnosis::Report;
-use patrolint::rules::causes::pages::CausePages;
 use patrolint::{File, Options};
+use patrolint_incidents::causes::pages::CausePages;
+use patrolint_incidents::diagnosis::Outcome;
+use patrolint_incidents::diagnosis::chain::LinkStrength;
+use patrolint_incidents::diagnosis::leader_change::cause::Cause;
+use patrolint_incidents::diagnosis::report::Report;
+use patrolint_incidents::loading;
 use serde_json::Value;
 
 use crate::support::answer::answer;
@@ -60,7 +60,9 @@ fn every_page_does_what_its_examples_show() {
             };
             let is_right = match &section[..1] {
                 "E" if page.front.event[0].starts_with("decision.") => report.explained().any(|(incident, it)| {
-                    patrolint::words::diagnosis::causes(incident, it).iter().any(|sentence| sentence.contains(code))
+                    patrolint_incidents::diagnosis::words::causes(incident, it)
+                        .iter()
+                        .any(|sentence| sentence.contains(code))
                 }),
                 "E" => link(&|strength| strength == LinkStrength::Root || page.front.symptom),
                 "H" => failures(&report).is_empty() && report.unexplained().next().is_none(),

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::loading;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
-use patrolint::report::terminal::{Detail, Look};
 use patrolint::{File, Options};
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format::Format;
+use patrolint_incidents::loading;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
 use serde_json::{Value, json};
 
 use crate::support::schema;

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Mutates src/decision and asks the tests whether they notice.
+"""Mutates crates/decision/src and asks the tests whether they notice.
 
 All mutants are in one build of a copy of the repository, and the environment of a test says which of them it is. One run of
 every test finds out which places it reaches; a mutant is then judged by the tests that reach it, the quickest first, until
@@ -28,7 +28,7 @@ import threading
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
 HERE = TOP / "tests/mutants"
-FOLDER = "src/decision"
+FOLDER = "crates/decision/src"
 
 # The folders and modules of tests/main.rs that judge, besides the unit tests.
 SUBJECTS = (
@@ -114,7 +114,7 @@ def build(work):
     because they do not compile."""
     source = work / "source"
     names = command(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], TOP).split("\0")
-    copy_all(TOP, (name for name in names if name and name != "src/lib.rs" and not name.startswith(FOLDER)), source)
+    copy_all(TOP, (name for name in names if name and not name.startswith(FOLDER)), source)
     command(["cargo", "build", "--locked", "--quiet", "--target-dir", work / "tool"], HERE)
     # What did not compile the last time will not now; what is gone since matches nothing.
     excluded_file = work / "excluded"
@@ -124,7 +124,6 @@ def build(work):
         mutated = work / "mutated"
         shutil.rmtree(mutated, ignore_errors=True)
         shutil.copytree(TOP / FOLDER, mutated / FOLDER)
-        shutil.copy(TOP / "src/lib.rs", mutated / "src/lib.rs")
         lines = command([work / "tool/debug/mutants", mutated, FOLDER, excluded_file], TOP)
         mutants = [json.loads(line) for line in lines.splitlines()]
         copy_all(mutated, (path.relative_to(mutated) for path in mutated.rglob("*.rs")), source)
@@ -134,7 +133,7 @@ def build(work):
         excluded.extend(broken)
         print(f"{len(excluded)} mutants do not compile", flush=True)
     (work / "mutants.jsonl").write_text(lines)
-    targets = ["--lib", "--test", "promises"]
+    targets = ["--workspace", "--lib", "--test", "promises"]
     messages = cargo(work, source, ["test", "--no-run", *targets])
     built = [message for message in messages if message.get("executable") and message["profile"]["test"]]
     binaries = {message["target"]["name"]: message["executable"] for message in built}
@@ -145,7 +144,10 @@ def build(work):
 def copy_all(folder, names, to):
     """Copies files, but not those that are there already, so that Cargo finds them as old as they are."""
     for name in map(pathlib.Path, names):
-        if not (folder / name).is_file():
+        if (folder / name).is_symlink() and not (to / name).is_symlink():
+            (to / name).parent.mkdir(parents=True, exist_ok=True)
+            (to / name).symlink_to((folder / name).readlink())
+        if (folder / name).is_symlink() or not (folder / name).is_file():
             continue
         data = (folder / name).read_bytes()
         if name.parts[0] == "tests" and name.suffix == ".rs":
@@ -160,7 +162,7 @@ def broken_mutants(work, source, mutants):
     """The keys of the mutants that the compiler refuses; of all at a place if the fault is none of theirs alone."""
     broken = set()
     errors = 0
-    for message in cargo(work, source, ["check", "--lib"], may_fail=True):
+    for message in cargo(work, source, ["check", "--package", "patrolint-decision"], may_fail=True):
         message = message.get("message")
         if not isinstance(message, dict) or message["level"] != "error":
             continue
@@ -221,7 +223,7 @@ def measure(work, binaries, jobs):
             elif name.startswith(SUBJECTS):
                 names.append(("::".join(name.split("::")[:-1][:2]), binary, name))
     for subject in SUBJECTS:
-        if not any(target != "patrolint" and name.startswith(subject) for target, _, name in names):
+        if not any(not target.startswith("patrolint") and name.startswith(subject) for target, _, name in names):
             raise SystemExit(f"SUBJECTS names {subject}, which has no tests")
     folder = work / "reached"
     shutil.rmtree(folder, ignore_errors=True)

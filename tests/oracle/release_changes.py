@@ -8,7 +8,7 @@ import re
 from releases import TOP, number
 
 FACTS = TOP / "fixtures" / "oracle" / "schema" / "facts.jsonl"
-MESSAGES = TOP / "src" / "logs" / "message" / "recorded.tsv"
+MESSAGES = TOP / "crates" / "logs" / "src" / "message" / "recorded.tsv"
 
 
 def marked(ranges, old, new):

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""The releases of Patroni that patrolint knows. src/model/version.rs has the only list; run this file to print it."""
+"""The releases of Patroni that patrolint knows. crates/model/src/version.rs has the only list; run this file to print it."""
 
 import itertools
 import pathlib
 import re
 
 TOP = pathlib.Path(__file__).resolve().parents[2]
-SOURCE = TOP / "src" / "model" / "version.rs"
+SOURCE = TOP / "crates" / "model" / "src" / "version.rs"
 TABLE = re.compile(r"(?<=releases! \{\n)(?:    \d+ \. \d+:[ \d]+;\n)+")
 # The package index has no wheel of these.
 WITHOUT_WHEEL = {"3.0.0", "4.0.0"}

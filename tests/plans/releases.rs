@@ -1,6 +1,6 @@
 //! What another release of Patroni changes for a cluster, and what an unknown release leaves open.
 
-use patrolint::model::version::PatroniVersion;
+use patrolint_model::version::PatroniVersion;
 use serde_json::{Value, json};
 
 use crate::support::answer::{Answer, answer};

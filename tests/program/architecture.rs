@@ -9,27 +9,6 @@ use std::ops::Range;
 use std::path::Path;
 use std::process::Command;
 
-/// The data's way. A folder may name those before it, never one after it.
-const FOLDERS: [&str; 17] = [
-    "input",
-    "parse",
-    "model",
-    "deployment",
-    "logs",
-    "evidence",
-    "capture",
-    "decision",
-    "diagnosis",
-    "words",
-    "rules",
-    "assessment",
-    "report",
-    "analysis",
-    "api",
-    "editor",
-    "cli",
-];
-
 /// Files of `decision` that write what Patroni writes: its log lines, answers and errors.
 const MIRRORS: [&str; 9] = [
     "api.rs",
@@ -43,52 +22,64 @@ const MIRRORS: [&str; 9] = [
     "view.rs",
 ];
 
-/// Folders whose `mod.rs` denies the methods listed in clippy.toml.
-const DENYING: [&str; 12] = [
-    "words",
-    "assessment",
-    "parse",
+/// Crates whose `lib.rs` denies the methods listed in clippy.toml.
+const DENYING: [&str; 11] = [
     "model",
-    "deployment",
+    "formats",
+    "repositories",
     "logs",
     "evidence",
     "decision",
-    "diagnosis",
-    "rules",
-    "report",
-    "editor",
+    "answer",
+    "lint",
+    "incidents",
+    "plans",
+    "output",
 ];
 
-/// Folders that are functions of their arguments.
-const PURE: [&str; 3] = ["decision", "diagnosis", "rules"];
+/// The parts of those crates that read the disk or start a program.
+const READING: [&str; 2] = ["crates/formats/src/input/mod.rs", "crates/repositories/src/render/programs.rs"];
+
+/// Crates that are functions of their arguments.
+const PURE: [&str; 6] = ["decision", "answer", "lint", "incidents", "plans", "output"];
 
 /// Parts of `std` that reach out of the process.
 const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];
 
 /// Folders that handle only what people may see.
-const BLIND: [&str; 11] =
-    ["words", "assessment", "logs", "evidence", "capture", "decision", "diagnosis", "rules", "report", "editor", "cli"];
+const BLIND: [&str; 10] = [
+    "crates/logs",
+    "crates/live/src/capture",
+    "crates/evidence",
+    "crates/decision",
+    "crates/answer",
+    "crates/lint",
+    "crates/incidents",
+    "crates/plans",
+    "crates/output",
+    "src/cli",
+];
 
 /// Files in them that judge a value as it is, and give back only what is wrong with it. The masker needs secrets to hide them.
 const JUDGING: [&str; 9] = [
-    "src/logs/message/masking.rs",
-    "src/decision/change/parameters.rs",
-    "src/evidence/access.rs",
-    "src/rules/functions/nodes.rs",
-    "src/rules/functions/yaml/scalars.rs",
-    "src/rules/functions/yaml/structure.rs",
-    "src/rules/functions/schema/values.rs",
-    "src/rules/expression/language.rs",
-    "src/rules/secret_value.rs",
+    "crates/logs/src/message/masking.rs",
+    "crates/decision/src/change/parameters.rs",
+    "crates/evidence/src/access.rs",
+    "crates/lint/src/functions/nodes.rs",
+    "crates/lint/src/functions/yaml/scalars.rs",
+    "crates/lint/src/functions/yaml/structure.rs",
+    "crates/lint/src/functions/schema/values.rs",
+    "crates/lint/src/expression/language.rs",
+    "crates/lint/src/expression/secret_value.rs",
 ];
 
 /// Where addresses come from settings, so that these servers get credentials.
 const ADDRESSING: [&str; 5] = [
-    "src/input/online/address.rs",
-    "src/input/online/etcd.rs",
-    "src/input/online/kubernetes.rs",
-    "src/input/online/zookeeper/mod.rs",
-    "src/model/config/connection.rs",
+    "crates/live/src/client/address.rs",
+    "crates/live/src/client/etcd.rs",
+    "crates/live/src/client/kubernetes.rs",
+    "crates/live/src/client/zookeeper/mod.rs",
+    "crates/live/src/connection/mod.rs",
 ];
 
 /// Crates that bring a network or an executor; a build without default features has none of them.
@@ -106,75 +97,60 @@ const DEMANDING_CRATES: [&str; 8] =
 const EMPTY_NAMES: [&str; 7] = ["util", "utils", "helper", "helpers", "common", "manager", "misc"];
 
 /// Top-level folders by which a path in the documentation is recognised.
-const TOP_LEVEL: [&str; 11] =
-    [".ci", "benches", "docs", "examples", "fixtures", "lab", "oracle", "rules", "schemas", "src", "tests"];
-
-#[test]
-fn arrows_go_down_the_list() {
-    assert_none(files("src", "rs").iter().flat_map(upward_mentions));
-
-    check(upward_mentions, "src/parse/yaml.rs", "fn f() {\n    crate::rules::check();\n}", &[2]);
-    check(upward_mentions, "src/parse/yaml.rs", "use crate::input::RawFile;\nuse crate::parse::tree::Node;", &[]);
-    check(
-        upward_mentions,
-        "src/model/a.rs",
-        "use crate::{\n    parse::{json, report},\n    decision::leader,\n};",
-        &[3],
-    );
-    check(upward_mentions, "src/parse/mod.rs", "use super::evidence;", &[1]);
-    check(upward_mentions, "src/parse/yaml/scan.rs", "use super::model;\nuse super::super::super::model;", &[2]);
-    check(upward_mentions, "src/decision/a.rs", "/// See [`crate::report`].\nconst A: &str = \"crate::report\";", &[]);
-    check(upward_mentions, "src/lib.rs", "use crate::cli;", &[]);
-    check(upward_mentions, "src/rules/a.rs", "use crate::words::step;\nuse crate::report::page;", &[2]);
-    check(upward_mentions, "src/words/a.rs", "use crate::rules;\nuse crate::report::page;", &[1, 2]);
-}
+const TOP_LEVEL: [&str; 12] =
+    [".ci", "benches", "crates", "docs", "examples", "fixtures", "lab", "oracle", "rules", "schemas", "src", "tests"];
 
 #[test]
 fn decisions_make_no_sentences() {
-    assert_none(files("src", "rs").iter().flat_map(sentences));
+    assert_none(sources().iter().flat_map(sentences));
 
     check(
         sentences,
-        "src/decision/a.rs",
+        "crates/decision/src/a.rs",
         "let a = (\"lag\", \", \", 'a');\nlet b = format!(\"{a} lags behind\");",
         &[2],
     );
-    check(sentences, "src/decision/a.rs", "/// \"A b c\"\nfn f() { g().expect(\"it always holds\") }", &[]);
-    check(sentences, "src/decision/a.rs", "Raised::new(\"TypeError\", \"no such type\")", &[]);
-    check(sentences, "src/decision/a.rs", "#[expect(dead_code, reason = \"tests use it\")]", &[]);
-    check(sentences, "src/decision/a.rs", "Raised::new(\"TypeError\", format!(\"no such {a}\"))", &[]);
-    check(sentences, "src/decision/a.rs", "#[cfg(test)]\nmod tests { const A: &str = \"a b c\"; }", &[]);
-    check(sentences, "src/decision/step.rs", "\"My timeline is behind\"", &[]);
-    check(sentences, "src/report/a.rs", "\"pg2 lags behind\"", &[]);
+    check(sentences, "crates/decision/src/a.rs", "/// \"A b c\"\nfn f() { g().expect(\"it always holds\") }", &[]);
+    check(sentences, "crates/decision/src/a.rs", "Raised::new(\"TypeError\", \"no such type\")", &[]);
+    check(sentences, "crates/decision/src/a.rs", "#[expect(dead_code, reason = \"tests use it\")]", &[]);
+    check(sentences, "crates/decision/src/a.rs", "Raised::new(\"TypeError\", format!(\"no such {a}\"))", &[]);
+    check(sentences, "crates/decision/src/a.rs", "#[cfg(test)]\nmod tests { const A: &str = \"a b c\"; }", &[]);
+    check(sentences, "crates/decision/src/step.rs", "\"My timeline is behind\"", &[]);
+    check(sentences, "crates/answer/src/a.rs", "\"pg2 lags behind\"", &[]);
 }
 
 #[test]
 fn decision_and_rules_are_pure() {
-    assert_none(files("src", "rs").iter().flat_map(impure_mentions));
+    assert_none(sources().iter().flat_map(impure_mentions));
 
-    check(impure_mentions, "src/rules/a.rs", "use std::{collections::BTreeMap, fs};", &[1]);
-    check(impure_mentions, "src/rules/a.rs", "let a = ::std::env::var(A);", &[1]);
-    check(impure_mentions, "src/decision/a.rs", "\nuse std::time::SystemTime;", &[2]);
-    check(impure_mentions, "src/decision/a.rs", "use std::time::Duration;\nlet a = mystd::fs::read;", &[]);
-    check(impure_mentions, "src/input/a.rs", "use std::fs;", &[]);
+    check(impure_mentions, "crates/lint/src/a.rs", "use std::{collections::BTreeMap, fs};", &[1]);
+    check(impure_mentions, "crates/lint/src/a.rs", "let a = ::std::env::var(A);", &[1]);
+    check(impure_mentions, "crates/decision/src/a.rs", "\nuse std::time::SystemTime;", &[2]);
+    check(impure_mentions, "crates/decision/src/a.rs", "use std::time::Duration;\nlet a = mystd::fs::read;", &[]);
+    check(impure_mentions, "crates/live/src/a.rs", "use std::fs;", &[]);
 }
 
 #[test]
 fn denied_methods_stay_denied() {
-    for folder in DENYING {
-        let path = format!("src/{folder}/mod.rs");
+    for name in DENYING {
+        let path = format!("crates/{name}/src/lib.rs");
         assert!(read(&path).contains("\n#![deny(clippy::disallowed_methods)]\n"), "{path} does not deny");
     }
-    assert_none(files("src", "rs").iter().flat_map(lifted_denials));
+    assert_none(sources().iter().flat_map(lifted_denials));
 
-    check(lifted_denials, "src/report/a.rs", "\n#[allow(clippy::disallowed_methods)]\nfn f() {}", &[2]);
-    check(lifted_denials, "src/report/a.rs", "#[cfg(test)]\n#[expect(clippy::disallowed_methods)]\nmod tests {}", &[]);
-    check(lifted_denials, "src/input/a.rs", "#![allow(clippy::disallowed_methods)]", &[]);
+    check(lifted_denials, "crates/answer/src/a.rs", "\n#[allow(clippy::disallowed_methods)]\nfn f() {}", &[2]);
+    check(
+        lifted_denials,
+        "crates/answer/src/a.rs",
+        "#[cfg(test)]\n#[expect(clippy::disallowed_methods)]\nmod tests {}",
+        &[],
+    );
+    check(lifted_denials, "crates/live/src/a.rs", "#![allow(clippy::disallowed_methods)]", &[]);
 }
 
 #[test]
 fn nothing_is_unwrapped() {
-    assert_none(files("src", "rs").iter().flat_map(unwraps));
+    assert_none(sources().iter().flat_map(unwraps));
 
     check(unwraps, "src/a.rs", "fn f() { g()\n.unwrap() }", &[2]);
     check(unwraps, "src/a.rs", "// .unwrap()\nfn f() { g().unwrap_or(1); h(\".unwrap()\") }", &[]);
@@ -195,40 +171,42 @@ fn nothing_is_unwrapped() {
 
 #[test]
 fn secrets_are_exposed_only_where_values_are_judged() {
-    assert_none(files("src", "rs").iter().flat_map(exposures));
-    assert_eq!(files("src", "rs").iter().filter(|file| JUDGING.contains(&file.path.as_str())).count(), JUDGING.len());
+    assert_none(sources().iter().flat_map(exposures));
+    assert_eq!(sources().iter().filter(|file| JUDGING.contains(&file.path.as_str())).count(), JUDGING.len());
 
-    check(exposures, "src/report/a.rs", "fn f() { a.expose() }\n// expose\nfn g() { python::exposed(b) }", &[1, 3]);
+    check(
+        exposures,
+        "crates/answer/src/a.rs",
+        "fn f() { a.expose() }\n// expose\nfn g() { python::exposed(b) }",
+        &[1, 3],
+    );
     check(exposures, JUDGING[0], "fn f() { a.expose() }", &[]);
 }
 
 #[test]
 fn only_settings_lead_to_servers_that_get_credentials() {
-    assert_none(files("src", "rs").iter().flat_map(trusted_addresses));
-    assert_eq!(
-        files("src", "rs").iter().filter(|file| ADDRESSING.contains(&file.path.as_str())).count(),
-        ADDRESSING.len()
-    );
+    assert_none(sources().iter().flat_map(trusted_addresses));
+    assert_eq!(sources().iter().filter(|file| ADDRESSING.contains(&file.path.as_str())).count(), ADDRESSING.len());
 
-    check(trusted_addresses, "src/capture/a.rs", "fn f() { Address::configured(url) }", &[1]);
-    check(trusted_addresses, "src/capture/a.rs", "fn f() { Address::reported(url, voucher, &[]) }", &[]);
-    check(trusted_addresses, "src/input/online/http.rs", "fn f() { configured(url) }", &[]);
+    check(trusted_addresses, "crates/live/src/capture/a.rs", "fn f() { Address::configured(url) }", &[1]);
+    check(trusted_addresses, "crates/live/src/capture/a.rs", "fn f() { Address::reported(url, voucher, &[]) }", &[]);
+    check(trusted_addresses, "crates/live/src/client/http.rs", "fn f() { configured(url) }", &[]);
 }
 
 #[test]
 fn names_say_what_is_inside() {
-    let files: Vec<_> = files("src", "rs").into_iter().chain(files("tests", "rs")).collect();
+    let files: Vec<_> = sources().into_iter().chain(files("tests", "rs")).collect();
     assert_none(files.iter().flat_map(empty_names));
 
-    check(empty_names, "src/parse/utils.rs", "", &[1]);
+    check(empty_names, "crates/formats/src/utils.rs", "", &[1]);
     check(empty_names, "tests/common/mod.rs", "", &[1]);
-    check(empty_names, "src/parse/yaml.rs", "\npub mod helpers {}", &[2]);
-    check(empty_names, "src/parse/commonality.rs", "let common = 1;", &[]);
+    check(empty_names, "crates/formats/src/yaml.rs", "\npub mod helpers {}", &[2]);
+    check(empty_names, "crates/formats/src/commonality.rs", "let common = 1;", &[]);
 }
 
 #[test]
 fn every_file_says_what_it_is() {
-    assert_none(files("src", "rs").iter().flat_map(missing_heads));
+    assert_none(sources().iter().flat_map(missing_heads));
 
     check(missing_heads, "src/a.rs", "use std::fmt;\n//! Late.", &[1]);
     check(missing_heads, "src/a.rs", "//! What it is.\n", &[]);
@@ -267,16 +245,16 @@ fn imports_make_no_circle() {
         let file = |(path, text): &(&str, &str)| SourceFile { path: (*path).to_owned(), text: (*text).to_owned() };
         circles(&sources.iter().map(file).collect::<Vec<_>>())
     }
-    assert_none(circles(&files("src", "rs")).into_iter());
+    assert_none(circles(&sources()).into_iter());
 
-    let one = ("src/model/one.rs", "use crate::model::{other::{Other, self}, third};");
-    let other = ("src/model/other.rs", "fn f() { crate::model::third::call() }");
-    let third = ("src/model/third/mod.rs", "use crate::model::one::One;");
+    let one = ("crates/model/src/one.rs", "use crate::{other::{Other, self}, third};");
+    let other = ("crates/model/src/other.rs", "fn f() { crate::third::call() }");
+    let third = ("crates/model/src/third/mod.rs", "use crate::one::One;");
     assert!(in_circles(&[one, other]).is_empty());
     assert_eq!(in_circles(&[one, other, third]), ["model::one, model::other, model::third"]);
     // A folder and its parts are one thing.
-    let part = ("src/model/third/part.rs", "use crate::model::third::Third;");
-    let folder = ("src/model/third/mod.rs", "pub use crate::model::third::part::Part;");
+    let part = ("crates/model/src/third/part.rs", "use crate::third::Third;");
+    let folder = ("crates/model/src/third/mod.rs", "pub use crate::third::part::Part;");
     assert!(in_circles(&[part, folder]).is_empty());
 }
 
@@ -289,6 +267,17 @@ fn a_build_without_default_features_brings_no_network() {
     assert_none(network_crates(&library).into_iter().chain(named_crates(&library, &PROGRAM_CRATES)));
 
     check(network_crates, "cargo tree", "patrolint v0.1.0 (path)\ntokio v1.0.0\ntokio-like v1.0.0", &[2]);
+}
+
+/// The library has every crate but `live`, so this and the test above keep the network out of all of them.
+#[test]
+fn only_the_program_depends_on_live() {
+    let library = dependencies(&["--no-default-features"]);
+    for name in DENYING {
+        assert!(library.text.contains(&format!("\npatrolint-{name} v")), "the library lacks {name}");
+    }
+    assert_none(named_crates(&library, &["patrolint-live"]).into_iter());
+    assert_eq!(fs::read_dir(top().join("crates")).expect("the tree is readable").count(), DENYING.len() + 1);
 }
 
 #[test]
@@ -319,22 +308,8 @@ struct SourceFile {
     text: String,
 }
 
-fn upward_mentions(file: &SourceFile) -> Vec<String> {
-    let Some(own) = FOLDERS.iter().position(|folder| file.is_in(folder)) else { return Vec::new() };
-    let code = production_code(&file.text);
-    let is_upward = |(_, name): &(usize, &str)| FOLDERS[own + 1..].contains(name);
-    let modules = file.path.trim_end_matches("/mod.rs").matches('/').count();
-    let to_the_root = "super::".repeat(modules);
-    ["crate::", to_the_root.as_str()]
-        .into_iter()
-        .flat_map(|root| first_segments(&code, root))
-        .filter(is_upward)
-        .map(|(offset, name)| file.complaint(offset, &format!("{} must not know {name}", FOLDERS[own])))
-        .collect()
-}
-
 fn exposures(file: &SourceFile) -> Vec<String> {
-    if !BLIND.iter().any(|folder| file.is_in(folder)) || JUDGING.contains(&file.path.as_str()) {
+    if !BLIND.iter().any(|folder| Path::new(&file.path).starts_with(folder)) || JUDGING.contains(&file.path.as_str()) {
         return Vec::new();
     }
     let code = production_code(&file.text);
@@ -354,7 +329,7 @@ fn trusted_addresses(file: &SourceFile) -> Vec<String> {
 
 /// Texts of three words or more that are neither Patroni's or Python's own nor the reason of an `expect` or of an attribute.
 fn sentences(file: &SourceFile) -> Vec<String> {
-    let is_mirror = file.path.strip_prefix("src/decision/").is_some_and(|name| MIRRORS.contains(&name));
+    let is_mirror = file.path.strip_prefix("crates/decision/src/").is_some_and(|name| MIRRORS.contains(&name));
     if !file.is_in("decision") || is_mirror {
         return Vec::new();
     }
@@ -367,27 +342,27 @@ fn sentences(file: &SourceFile) -> Vec<String> {
     let words = |text: &str| text.split_whitespace().filter(|word| word.contains(char::is_alphabetic)).count();
     let is_sentence = |(at, text): &(usize, &str)| 3 <= words(text) && !is_argument(*at);
     let found = literals(&file.text).into_iter().filter(is_sentence);
-    found.map(|(at, _)| file.complaint(at, "a sentence belongs into report/words")).collect()
+    found.map(|(at, _)| file.complaint(at, "a sentence belongs into a later crate")).collect()
 }
 
 fn impure_mentions(file: &SourceFile) -> Vec<String> {
-    if !PURE.iter().any(|folder| file.is_in(folder)) {
+    if !PURE.iter().any(|name| file.is_in(name)) {
         return Vec::new();
     }
     let code = production_code(&file.text);
     let modules = first_segments(&code, "std::").into_iter().filter(|(_, name)| IMPURE.contains(name));
     let clocks = ["SystemTime", "Instant"].into_iter().flat_map(|name| words(&code, name).map(move |at| (at, name)));
-    modules.chain(clocks).map(|(offset, name)| file.complaint(offset, &format!("`{name}` in a pure folder"))).collect()
+    modules.chain(clocks).map(|(offset, name)| file.complaint(offset, &format!("`{name}` in a pure crate"))).collect()
 }
 
 fn lifted_denials(file: &SourceFile) -> Vec<String> {
-    if !DENYING.iter().any(|folder| file.is_in(folder)) {
+    if !DENYING.iter().any(|name| file.is_in(name)) || READING.contains(&file.path.as_str()) {
         return Vec::new();
     }
     let code = production_code(&file.text);
     words(&code, "disallowed_methods")
         .filter(|at| !code[..*at].ends_with("#![deny(clippy::"))
-        .map(|at| file.complaint(at, "lifts what the folder denies"))
+        .map(|at| file.complaint(at, "lifts what the crate denies"))
         .collect()
 }
 
@@ -467,11 +442,8 @@ fn named_crates(tree: &SourceFile, unwanted: &[&str]) -> Vec<String> {
 }
 
 impl SourceFile {
-    fn is_in(&self, folder: &str) -> bool {
-        self.path
-            .strip_prefix("src/")
-            .and_then(|rest| rest.strip_prefix(folder))
-            .is_some_and(|rest| rest.starts_with('/'))
+    fn is_in(&self, crate_name: &str) -> bool {
+        self.path.starts_with(&format!("crates/{crate_name}/"))
     }
 
     fn complaint(&self, offset: usize, what: &str) -> String {
@@ -528,14 +500,16 @@ fn first_segments<'a>(code: &'a str, root: &str) -> Vec<(usize, &'a str)> {
 /// The modules that import each other, directly or through others; what a folder's `mod.rs` and the files in it share does not count.
 fn circles(files: &[SourceFile]) -> Vec<String> {
     let names = files.iter().map(|file| {
-        let path = file.path.trim_start_matches("src/").trim_end_matches(".rs").trim_end_matches("/mod");
-        path.replace('/', "::")
+        let path = file.path.trim_start_matches("crates/").trim_end_matches(".rs");
+        path.trim_end_matches("/mod").trim_end_matches("/lib").replace("/src", "").replace('/', "::")
     });
     let names: Vec<String> = names.collect();
     let is_kin = |one: &str, other: &str| one.strip_prefix(other).is_some_and(|rest| rest.starts_with("::"));
     let imported = |own: usize| -> BTreeSet<usize> {
         let code = production_code(&files[own].text);
+        let crate_name = names[own].split("::").next().unwrap_or_default();
         let found = paths(&code, "crate::").into_iter().filter_map(|path| {
+            let path = format!("{crate_name}::{path}");
             let of_path = |name: &String| path == *name || is_kin(&path, name);
             (0..names.len()).filter(|index| of_path(&names[*index])).max_by_key(|index| names[*index].len())
         });
@@ -708,6 +682,12 @@ fn literal_length(rest: &str, in_word: bool) -> Option<usize> {
 
 fn blanked(text: &str) -> String {
     text.bytes().map(|byte| if byte == b'\n' { '\n' } else { ' ' }).collect()
+}
+
+/// The Rust files of the program and of all crates.
+fn sources() -> Vec<SourceFile> {
+    let of_crates = files("crates", "rs").into_iter().filter(|file| file.path.split('/').nth(2) == Some("src"));
+    of_crates.chain(files("src", "rs")).collect()
 }
 
 /// Every file below `folder` with this extension, sorted; of the top itself (`""`) only what lies directly in it.

@@ -3,7 +3,7 @@
 use std::fs;
 
 use clap::{Command, CommandFactory};
-use patrolint::cli::CommandLine;
+use patrolint::CommandLine;
 use regex::Regex;
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use patrolint::model::version::{KNOWN_RELEASES, PatroniVersion};
+use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 
 const OPENING_FENCE: &str = "```console\n";
 const CLOSING_FENCE: &str = "```\n";

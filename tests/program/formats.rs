@@ -3,12 +3,12 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::analysis::loading;
-use patrolint::analysis::selection::covered;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
 use patrolint::{Detail, File, Look, Options};
+use patrolint_answer::format::Format;
+use patrolint_incidents::loading;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
 use serde_json::Value;
 use serde_sarif::sarif::Sarif;
 

@@ -4,7 +4,7 @@ use std::fs;
 use std::sync::LazyLock;
 
 use clap::{Arg, Command, CommandFactory};
-use patrolint::cli::CommandLine;
+use patrolint::CommandLine;
 use regex::Regex;
 
 use crate::program::documentation::pages;

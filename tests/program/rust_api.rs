@@ -1,9 +1,9 @@
-//! The Rust API as a program sees it, without the feature `internals`: every answer agrees with the program's.
+//! The Rust API as a program sees it: every answer agrees with the program's.
 
 use patrolint::plan::{Goal, Verb};
 use patrolint::prediction::{Question, Verdict};
-use patrolint::report::format_names::Format;
 use patrolint::{Analysis, AnalysisError, Detail, File, LogOptions, Look, Options, Report, Severity};
+use patrolint_answer::format::Format;
 use serde_json::Value;
 
 use crate::support::program::{finish, program};

@@ -5,11 +5,14 @@
 use std::fs;
 use std::path::Path;
 
-use patrolint::report::envelope::Envelope;
-use patrolint::report::json::AnswerJson;
-use patrolint::report::{catalogue, check, configuration, diagnosis, diff, failure, fleet};
-use patrolint::report::{overview, plan, prediction, quorum, status};
-use patrolint::rules::baseline::Baseline;
+use patrolint_answer::envelope::Envelope;
+use patrolint_answer::overview;
+use patrolint_incidents::{diagnosis, status};
+use patrolint_lint::findings::suppression::baseline::Baseline;
+use patrolint_lint::{check, configuration};
+use patrolint_output::json::AnswerJson;
+use patrolint_output::{catalogue, failure, fleet, prediction, quorum};
+use patrolint_plans::{diff, plan};
 use schemars::generate::SchemaSettings;
 use schemars::transform::{RecursiveTransform, Transform};
 use schemars::{JsonSchema, Schema};

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use patrolint::input::source_map::SourceId;
-use patrolint::parse::tree::Node;
-use patrolint::parse::yaml;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::Node;
+use patrolint_model::syntax::yaml;
 
 use crate::support::program::{Run, file, finish, folder, program};
 

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use patrolint::evidence::Snapshot;
-use patrolint::input::RawFile;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::input::RawFile;
 
 use super::check;
 use crate::support::folder::folder;

@@ -7,15 +7,14 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::input::{RawFile, offline};
-use patrolint::model::problem::Problem;
-use patrolint::model::severity::Severity;
-use patrolint::rules::Outcome;
-use patrolint::rules::check;
-use patrolint::rules::example::examples;
-use patrolint::rules::registry::Registry;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::{RawFile, files};
+use patrolint_lint::findings::{Outcome, check};
+use patrolint_lint::pages::example::examples;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::problem::Problem;
+use patrolint_model::severity::Severity;
 
 /// Fewer would not show much.
 const LEAST_FOLDERS: usize = 40;
@@ -135,7 +134,7 @@ fn expectation(text: &str) -> (Given, Vec<String>) {
 }
 
 fn input(folder: &Path) -> Vec<RawFile> {
-    let files = offline::read(&[folder.to_string_lossy().into_owned()]).expect("the folder is readable");
+    let files = files::read(&[folder.to_string_lossy().into_owned()]).expect("the folder is readable");
     files.into_iter().filter(|file| !file.name.ends_with(EXPECTED)).collect()
 }
 

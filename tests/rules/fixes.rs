@@ -2,13 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use patrolint::evidence::Snapshot;
-use patrolint::model::problem::Problem;
-use patrolint::parse::edit;
-use patrolint::rules::Outcome;
-use patrolint::rules::check;
-use patrolint::rules::example::{Example, examples};
-use patrolint::rules::registry::Registry;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_lint::findings::{Outcome, check};
+use patrolint_lint::pages::example::{Example, examples};
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::problem::Problem;
+use patrolint_model::syntax::edit;
 
 use crate::support::program::{file, finish, folder, program};
 

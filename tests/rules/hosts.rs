@@ -6,11 +6,11 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use patrolint::capture::{host, tools};
-use patrolint::input::RawFile;
-use patrolint::model::config::connection;
-use patrolint::model::config::effective::Section;
-use patrolint::parse::probe::Probe;
+use patrolint_formats::input::RawFile;
+use patrolint_live::capture::{host, tools};
+use patrolint_live::connection;
+use patrolint_model::config::effective::Section;
+use patrolint_model::probe::Probe;
 use serde_json::{Value, json};
 
 use crate::support::folder::folder;

@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use patrolint::analysis::loading;
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::node::Given;
-use patrolint::input::offline;
-use patrolint::model::problem::Problem;
-use patrolint::rules::Outcome;
-use patrolint::rules::example::{Example, examples};
-use patrolint::rules::proof::{Fault, Standard, faults, faults_of_bug, underlined};
-use patrolint::rules::registry::Registry;
-use patrolint::rules::settings::Settings;
-use patrolint::rules::{check, check_and_count, known_bugs};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_formats::input::files;
+use patrolint_incidents::loading;
+use patrolint_lint::findings::{Outcome, check, check_and_count};
+use patrolint_lint::pages::example::{Example, examples};
+use patrolint_lint::pages::known_bugs;
+use patrolint_lint::pages::proof::{Fault, Standard, faults, faults_of_bug, underlined};
+use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::settings::Settings;
+use patrolint_model::problem::Problem;
 
 #[test]
 fn every_page_fires_on_its_bad_examples_is_silent_on_the_good_ones_and_its_help_works() {
@@ -257,7 +257,7 @@ fn captures_have_the_findings_that_they_deserve() {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/captured");
     let folders = std::fs::read_dir(root).expect("the folder exists").flatten().map(|entry| entry.path());
     for folder in folders.filter(|path| path.is_dir()) {
-        let files = offline::read(&[folder.to_string_lossy().into_owned()]).expect("captures are readable");
+        let files = files::read(&[folder.to_string_lossy().into_owned()]).expect("captures are readable");
         let snapshot = Snapshot::assemble(files).expect("captures are sound");
         let mut text = String::new();
         for (code, slug, outcome) in check(&registry, &snapshot, Given::default()) {
@@ -429,7 +429,7 @@ fn shown(snapshot: &Snapshot, found: &[Problem]) -> String {
 #[test]
 fn explanations_of_messages_name_rules_that_exist() {
     let registry = Registry::builtin();
-    let explained = include_str!("../../src/logs/message/explained.md");
+    let explained = include_str!("../../crates/logs/src/message/explained.md");
     let rules: Vec<&str> = explained.lines().filter_map(|line| line.strip_prefix("Rules: ")).collect();
     assert!(50 < rules.len());
     for code in rules.iter().flat_map(|line| line.split(' ')) {

@@ -3,8 +3,8 @@
 use std::path::Path;
 use std::process::Command;
 
-use patrolint::input::source_map::SourceMap;
-use patrolint::rules::settings::{Home, Settings};
+use patrolint_lint::settings::{Home, Settings};
+use patrolint_model::source_map::SourceMap;
 use serde_json::{Value, json};
 
 use crate::support::program::{Run, file, finish, folder, program};

@@ -1,18 +1,18 @@
 //! A cluster that is not at rest: a leader that is dead, stopped or hung behind a live key, a member that starts, a demotion.
 
-use patrolint::analysis::Analysis;
-use patrolint::analysis::change::diff_of;
-use patrolint::analysis::loading;
-use patrolint::analysis::plan::unmet;
-use patrolint::decision::ailment::Ailment;
-use patrolint::decision::losses::{Commits, Gap};
-use patrolint::decision::prediction::measure::Measure;
-use patrolint::decision::prediction::open::{Assumption, Fact};
 use patrolint::prediction::{Kind, Question, Request, Verdict, Via};
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
 use patrolint::{Detail, File, Look, Options};
+use patrolint_answer::format::Format;
+use patrolint_decision::ailment::Ailment;
+use patrolint_decision::losses::{Commits, Gap};
+use patrolint_decision::prediction::measure::Measure;
+use patrolint_decision::prediction::open::{Assumption, Fact};
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::Analysis;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
+use patrolint_plans::diff::comparison::diff_of;
+use patrolint_plans::planner::unmet;
 use serde_json::{Value, json};
 
 const NOW: i64 = 1_795_402_751;

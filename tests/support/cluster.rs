@@ -4,10 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use patrolint::evidence::{ClusterSnapshot, Dcs, DcsKind, RestAnswer};
-use patrolint::input::source_map::SourceId;
-use patrolint::model::dcs_key::{DcsKey, RawValue};
-use patrolint::parse::json;
+use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, RestAnswer};
+use patrolint_formats::dump::DcsKind;
+use patrolint_model::dcs_key::{DcsKey, RawValue};
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::json;
 use serde_json::Value;
 
 /// What a value's place in a text would be; nothing points there.

@@ -2,14 +2,15 @@
 
 use clap::Args;
 
+use patrolint_formats::input::RawFile;
+use patrolint_logs::options::TimeBound;
+
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::ticket_options::{Access, DEFAULT_SINCE};
 use crate::cli::{Failure, capture};
-use crate::input::RawFile;
-use crate::logs::options::TimeBound;
 
 /// Options for the diagnosis of a live cluster.
 #[derive(Debug, Args)]

@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use patrolint_evidence::assemble::LoadOptions;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_formats::input::files::{Entries, earlier};
+use patrolint_formats::input::{RawFile, files};
+use patrolint_repositories::changed_files::{ChangedFile, changed_files};
+
 use crate::cli::Failure;
 use crate::cli::input_options::{ClusterChoice, report_problems};
-use crate::deployment::changed_files::{ChangedFile, changed_files};
-use crate::evidence::{LoadOptions, Snapshot};
-use crate::input::RawFile;
-use crate::input::offline::{self, Entries, earlier};
 
 /// Two states of a repository, each loaded as `check` loads it.
 pub(super) struct Checkouts {
@@ -31,9 +33,8 @@ impl Checkouts {
         if !is_revision && ![before, after].iter().all(|path| Path::new(path).is_dir()) {
             return Ok(None);
         }
-        let read = |path: &str| {
-            offline::read_entries(&[path.to_owned()], Entries::OfRepository).map(offline::with_hidden_files)
-        };
+        let read =
+            |path: &str| files::read_entries(&[path.to_owned()], Entries::OfRepository).map(files::with_hidden_files);
         let new = read(after)?;
         let (old, old_root) =
             if is_revision { (earlier::files_at(before, after, &new)?, after) } else { (read(before)?, before) };
@@ -41,7 +42,7 @@ impl Checkouts {
         let changed_files = changed_files(&old_paths, &new_paths);
         let has_every_file = old_paths.keys().all(|path| new_paths.contains_key(path));
         let load = |files: Vec<RawFile>, root: &str| {
-            let files = offline::without_hidden_files(files);
+            let files = files::without_hidden_files(files);
             choice.assemble(files, &[root.to_owned()], LoadOptions { only_deployed: true, ..LoadOptions::default() })
         };
         let (before, after) = match (load(old, old_root), load(new, after)) {
@@ -63,6 +64,6 @@ impl Checkouts {
 }
 
 fn by_path<'a>(files: &'a [RawFile], root: &str) -> BTreeMap<&'a str, &'a RawFile> {
-    let prefix = offline::prefix(root);
+    let prefix = files::prefix(root);
     files.iter().map(|file| (file.name.strip_prefix(&prefix).unwrap_or(&file.name), file)).collect()
 }

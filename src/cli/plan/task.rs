@@ -4,6 +4,13 @@ use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use strum::VariantNames;
 
+use patrolint_decision::quorum::Site;
+use patrolint_decision::quorum::situation::Mode;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_lint::settings::hint;
+use patrolint_model::cluster::slot_name_from_member_name;
+use patrolint_plans::plan::goal::{DcsSection, Goal};
+
 use crate::cli::input_options::InputOptions;
 use crate::cli::operands::{MemberNames, Operands};
 use crate::cli::plan::targets::{restore, upgrade};
@@ -11,12 +18,6 @@ use crate::cli::plan::task_options::{TaskOptions, values};
 use crate::cli::plan::{DcsKeys, PlanOptions};
 use crate::cli::quorum::{site, site_with_members};
 use crate::cli::{Failure, in_any_case};
-use crate::decision::plan::goal::{DcsSection, Goal};
-use crate::decision::quorum::Site;
-use crate::decision::quorum::situation::Mode;
-use crate::evidence::Snapshot;
-use crate::model::cluster::slot_name_from_member_name;
-use crate::rules::settings::hint;
 
 /// A subcommand of `plan`.
 #[derive(Debug)]

@@ -2,11 +2,12 @@
 
 use clap::{Arg, ArgAction, ArgMatches};
 
+use patrolint_decision::quorum::Site;
+use patrolint_plans::rebuild::request::TransferMode;
+
 use crate::cli::Failure;
 use crate::cli::operands::MemberNames;
 use crate::cli::quorum::site;
-use crate::decision::plan::rebuild::request::TransferMode;
-use crate::decision::quorum::Site;
 
 /// The options that belong to one or two tasks.
 #[derive(Clone, Debug)]

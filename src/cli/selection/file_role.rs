@@ -2,14 +2,14 @@
 
 use rayon::iter::{IntoParallelRefIterator, ParallelIterator};
 
-use crate::input::{RawFile, Unread};
-use crate::logs::file::FileLog;
-use crate::logs::options::LogOptions;
-use crate::model::config::schema::{COMMON_NAMES, Document, names_below};
-use crate::parse::forms::content::{Content, ViewKind};
-use crate::parse::forms::problem::{DocumentError, Problem};
-use crate::parse::forms::{FileName, Vocabulary, identify, may_be_output};
-use crate::parse::probe::ProbeLayer;
+use patrolint_formats::forms::content::{Content, ViewKind};
+use patrolint_formats::forms::problem::{DocumentError, Problem};
+use patrolint_formats::forms::{FileName, Vocabulary, identify, may_be_output};
+use patrolint_formats::input::{RawFile, Unread};
+use patrolint_logs::file::FileLog;
+use patrolint_logs::options::LogOptions;
+use patrolint_model::config::schema::{COMMON_NAMES, Document, names_below};
+use patrolint_model::probe::ProbeLayer;
 
 /// What a file shows of a running cluster, from least to most.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -6,10 +6,11 @@
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
+use patrolint_formats::input::{RawFile, files};
+use patrolint_formats::path::{directory, file_name};
+use patrolint_lint::settings::Settings;
+
 use crate::cli::selection::file_role::FileRole;
-use crate::input::{RawFile, offline};
-use crate::parse::path::{directory, file_name};
-use crate::rules::settings::Settings;
 
 /// The file that describes a capture, in the folder of its cluster.
 const CAPTURE_MANIFEST: &str = "capture.json";
@@ -50,7 +51,7 @@ impl<'a> ExcludingInput<'a> {
         let named_files = self.state_files().filter(|(file, _)| file.named);
         let mut needed = BTreeSet::from_iter(named_files.map(|(file, _)| file.name.as_str()));
         for path in paths {
-            let prefix = offline::prefix(path);
+            let prefix = files::prefix(path);
             let is_excluded_folder = !self.is_whole_repository && !self.kept_folders.contains(Path::new(&prefix));
             let has_state = self.state_files().any(|(file, _)| file.name.starts_with(&prefix));
             if has_state && (is_excluded_folder || !Path::new(path).is_dir()) {

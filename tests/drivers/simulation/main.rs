@@ -19,8 +19,8 @@ mod search;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use patrolint::decision::simulation::stimulus::{Stimulus, Touch};
-use patrolint::words::simulation::happening;
+use patrolint_answer::prediction::simulation::happening;
+use patrolint_decision::simulation::stimulus::{Stimulus, Touch};
 
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

@@ -3,9 +3,9 @@
 //! A recorded run holds the `keys` at its beginning, what was `done` and what was `seen`, each with its time in milliseconds, and its `end`.
 //! Many courses are simulated side by side; those that leave the run are replaced by copies of the others, with new seeds.
 
-use patrolint::decision::simulation::Simulation;
-use patrolint::decision::simulation::chance::{Chance, Millis};
-use patrolint::decision::simulation::journal::{Happening, Moment};
+use patrolint_decision::simulation::Simulation;
+use patrolint_decision::simulation::chance::{Chance, Millis};
+use patrolint_decision::simulation::journal::{Happening, Moment};
 use serde_json::Value;
 
 use super::script::{Cluster, perform};

@@ -3,18 +3,18 @@
 use std::collections::BTreeMap;
 
 use patrolint::Given;
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::simulation::Simulation;
-use patrolint::decision::simulation::journal::{Happening, Moment};
-use patrolint::decision::simulation::node::Watchdog;
-use patrolint::decision::simulation::stimulus::{Stimulus, Touch};
-use patrolint::evidence::Snapshot;
-use patrolint::evidence::upkeep::Upkeep;
-use patrolint::evidence::world::World;
-use patrolint::input::RawFile;
-use patrolint::input::source_map::SourceId;
-use patrolint::model::cluster::Tags;
-use patrolint::parse::yaml;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::simulation::Simulation;
+use patrolint_decision::simulation::journal::{Happening, Moment};
+use patrolint_decision::simulation::node::Watchdog;
+use patrolint_decision::simulation::stimulus::{Stimulus, Touch};
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::upkeep::Upkeep;
+use patrolint_evidence::world::World;
+use patrolint_formats::input::RawFile;
+use patrolint_model::cluster::Tags;
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::yaml;
 use serde_json::{Map, Value, json};
 
 /// What simulations begin with.

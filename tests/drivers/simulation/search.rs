@@ -5,9 +5,9 @@ use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
 
-use patrolint::decision::simulation::Simulation;
-use patrolint::decision::simulation::chance::Chance;
-use patrolint::decision::simulation::journal::{Exposure, Happening, Postgres};
+use patrolint_decision::simulation::Simulation;
+use patrolint_decision::simulation::chance::Chance;
+use patrolint_decision::simulation::journal::{Exposure, Happening, Postgres};
 use rayon::prelude::*;
 
 use super::script::{Cluster, perform};

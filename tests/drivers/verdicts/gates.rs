@@ -1,18 +1,18 @@
 //! The decisions, in the oracle's words.
 
-use patrolint::decision::api::{self, ApiOutcome, Kind, Request, do_post_failover};
-use patrolint::decision::ctl::{CtlOutcome, do_failover_or_switchover};
-use patrolint::decision::leader::{LeaderOutcome, process_manual_failover_from_leader};
-use patrolint::decision::race::{Field, is_healthiest_node};
-use patrolint::decision::shutdown::{ShutdownOutcome, demote};
-use patrolint::decision::step::{Level, Step};
-use patrolint::decision::view::View;
-use patrolint::model::behaviour::Behaviour;
-use patrolint::model::cluster::Answers;
-use patrolint::model::cluster::{Cluster, LocalState, Raised};
-use patrolint::model::config::global::GlobalConfig;
-use patrolint::model::time::{ParsedTime, parse_time_at};
-use patrolint::model::version::PatroniVersion;
+use patrolint_decision::api;
+use patrolint_decision::api::{ApiOutcome, Kind, Request, do_post_failover};
+use patrolint_decision::ctl::{CtlOutcome, do_failover_or_switchover};
+use patrolint_decision::leader::{LeaderOutcome, process_manual_failover_from_leader};
+use patrolint_decision::race::{Field, is_healthiest_node};
+use patrolint_decision::shutdown::{ShutdownOutcome, demote};
+use patrolint_decision::step::{Level, Step};
+use patrolint_decision::view::View;
+use patrolint_model::behaviour::Behaviour;
+use patrolint_model::cluster::{Answers, Cluster, LocalState, Raised};
+use patrolint_model::config::global::GlobalConfig;
+use patrolint_model::time::{ParsedTime, parse_time_at};
+use patrolint_model::version::PatroniVersion;
 
 use super::json::{Json, quote};
 use super::scenario::{Phase, Scenario, World, netloc};

@@ -2,8 +2,8 @@
 
 use std::fmt::Write;
 
-use patrolint::parse::python;
-use patrolint::parse::tree::{Node, Value};
+use patrolint_model::syntax::python;
+use patrolint_model::syntax::tree::{Node, Value};
 
 /// A text that JSON is written to, piece by piece; commas come by themselves, and keys have to come in their order.
 #[derive(Default)]
@@ -166,7 +166,7 @@ pub fn quote(text: &str, out: &mut String) {
 
 #[cfg(test)]
 mod tests {
-    use patrolint::parse::json::parse;
+    use patrolint_model::syntax::json::parse;
 
     use super::super::scenario::NOWHERE;
     use super::*;

@@ -1,10 +1,10 @@
 //! The whole HA loop of every node, in the oracle's words.
 
-use patrolint::decision::ha_loop::{begin, process_unhealthy_cluster};
-use patrolint::decision::loop_failure::LoopFailure;
-use patrolint::decision::step::Step;
-use patrolint::decision::view::View;
-use patrolint::model::cluster::{Cluster, LocalState};
+use patrolint_decision::ha_loop::{begin, process_unhealthy_cluster};
+use patrolint_decision::loop_failure::LoopFailure;
+use patrolint_decision::step::Step;
+use patrolint_decision::view::View;
+use patrolint_model::cluster::{Cluster, LocalState};
 
 use super::json::Json;
 use super::scenario::Scenario;

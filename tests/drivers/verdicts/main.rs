@@ -13,10 +13,10 @@ mod sync;
 use std::io::{self, BufRead, BufWriter, Write};
 use std::process::ExitCode;
 
-use patrolint::model::behaviour::Behaviours;
-use patrolint::model::cluster::FailoverKey;
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::json::parse;
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::cluster::FailoverKey;
+use patrolint_model::syntax::json::parse;
+use patrolint_model::version::PatroniVersion;
 
 pub use json::Json;
 use scenario::{NOWHERE, Scenario};
@@ -123,10 +123,11 @@ fn write_parts(scenario: &Scenario<'_>, parts: &[&str], out: &mut Json) {
         // An empty request, such as the `{}` that Patroni leaves behind, counts as none.
         cluster.failover.as_ref().is_some_and(FailoverKey::is_requested)
     });
-    let overwrites = scenario.line.get("overwrite").is_some_and(|flag| patrolint::parse::python::truthy(&flag.value));
+    let overwrites =
+        scenario.line.get("overwrite").is_some_and(|flag| patrolint_model::syntax::python::truthy(&flag.value));
     let failover = match &scenario.action {
         Some((_, request)) if overwrites || !is_pending => {
-            Some(gates::written_key(&patrolint::decision::api::as_read(request, scenario.behaviours), scenario.now))
+            Some(gates::written_key(&patrolint_decision::api::as_read(request, scenario.behaviours), scenario.now))
         }
         _ => pending,
     };

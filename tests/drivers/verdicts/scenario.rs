@@ -2,16 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use patrolint::decision::api::{Kind, Request};
-use patrolint::input::source_map::SourceId;
-use patrolint::model::behaviour::{Behaviour, Behaviours};
-use patrolint::model::cluster::Answers;
-use patrolint::model::cluster::{Cluster, FailoverKey, LocalState, Member, MemberStatus, Raised, Silence, Tags};
-use patrolint::model::config::global::GlobalConfig;
-use patrolint::model::dcs_key::{DcsKey, RawValue};
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::tree::{Node, Value};
-use patrolint::parse::{json, python};
+use patrolint_decision::api::{Kind, Request};
+use patrolint_model::behaviour::{Behaviour, Behaviours};
+use patrolint_model::cluster::{
+    Answers, Cluster, FailoverKey, LocalState, Member, MemberStatus, Raised, Silence, Tags,
+};
+use patrolint_model::config::global::GlobalConfig;
+use patrolint_model::dcs_key::{DcsKey, RawValue};
+use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::syntax::{json, python};
+use patrolint_model::version::PatroniVersion;
 
 /// What a scenario's place in a text would be; nothing points there.
 pub const NOWHERE: SourceId = SourceId(u32::MAX);

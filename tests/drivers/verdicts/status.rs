@@ -1,12 +1,11 @@
 //! `status`: the state of the cluster as the releases read it.
 
-use patrolint::decision::view::View;
-use patrolint::model::behaviour::Behaviour;
-use patrolint::model::cluster::Answers;
-use patrolint::model::cluster::{Cluster, LocalState, Member, MemberStatus, Raised, ScheduledMoment, Silence};
-use patrolint::model::version::PatroniVersion;
-use patrolint::parse::python;
-use patrolint::parse::tree::{Node, Value};
+use patrolint_decision::view::View;
+use patrolint_model::behaviour::Behaviour;
+use patrolint_model::cluster::{Answers, Cluster, LocalState, Member, MemberStatus, Raised, ScheduledMoment, Silence};
+use patrolint_model::syntax::python;
+use patrolint_model::syntax::tree::{Node, Value};
+use patrolint_model::version::PatroniVersion;
 
 use super::json::Json;
 use super::scenario::Scenario;

@@ -1,14 +1,15 @@
 //! The part `sync`: what the leader does next about synchronous replication, and the resolver by itself.
 
-use patrolint::decision::quorum_state::QuorumState;
-use patrolint::decision::sync_promotion::BeforePromotion;
-use patrolint::decision::sync_replication::process_sync_replication;
-use patrolint::decision::sync_standbys::{ReplicaRow, Replication};
-use patrolint::decision::view::View;
-use patrolint::model::behaviour::Behaviour;
-use patrolint::model::cluster::{Answers, SyncKey};
-use patrolint::parse::python;
-use patrolint::parse::tree::Node;
+use patrolint_decision::quorum_state::QuorumState;
+use patrolint_decision::replica_list::ReplicaRow;
+use patrolint_decision::sync_promotion::BeforePromotion;
+use patrolint_decision::sync_replication::process_sync_replication;
+use patrolint_decision::sync_standbys::Replication;
+use patrolint_decision::view::View;
+use patrolint_model::behaviour::Behaviour;
+use patrolint_model::cluster::{Answers, SyncKey};
+use patrolint_model::syntax::python;
+use patrolint_model::syntax::tree::Node;
 
 use super::json::Json;
 use super::scenario::Scenario;
@@ -16,7 +17,7 @@ use super::scenario::Scenario;
 /// Writes the part, unless the oracle has no answer: the leader is no running primary, and no state is given.
 pub fn write(scenario: &Scenario<'_>, out: &mut Json) {
     let leader = scenario.leader().filter(|leader| {
-        let is_up = |node: &patrolint::model::cluster::LocalState| node.running && node.primary && !node.starting;
+        let is_up = |node: &patrolint_model::cluster::LocalState| node.running && node.primary && !node.starting;
         scenario.nodes.get(leader).is_some_and(is_up)
     });
     let state = scenario.line.get("quorum_state").filter(|state| python::truthy(&state.value));

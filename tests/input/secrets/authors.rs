@@ -1,10 +1,10 @@
 //! What is shown of a log depends on who wrote the text, and is the same in a diagnosis, in `explain -` and in a capture.
 
-use patrolint::analysis::loading;
-use patrolint::input::RawFile;
-use patrolint::logs::message::masking::Redaction;
-use patrolint::logs::options::LogOptions;
 use patrolint::{File, Options};
+use patrolint_formats::input::RawFile;
+use patrolint_incidents::loading;
+use patrolint_logs::message::masking::Redaction;
+use patrolint_logs::options::LogOptions;
 use serde_json::{Value, json};
 
 use super::{DOCUMENTS, assert_silent, captured_logs, diagnosed, explained};
@@ -182,7 +182,7 @@ fn an_error_that_repeats_an_argument_hides_its_password() {
 #[test]
 fn a_secret_of_the_configuration_is_hidden_in_the_logs_of_a_capture() {
     let file = |name: &str, text: &str| RawFile { name: name.into(), bytes: text.into(), ..RawFile::default() };
-    let mut picture = patrolint::capture::Picture::default();
+    let mut picture = patrolint_live::capture::Picture::default();
     picture.remember_secrets(&[file("patroni.yml", "etcd3: {host: a, password: tulipafjordz}\n")]);
     picture.add_logs("logs", vec![file("logs/a.log", &log("ERROR: [039]: the zebra refused tulipafjordz"))]);
     let kept = String::from_utf8_lossy(&picture.files[0].bytes);
@@ -268,7 +268,7 @@ fn a_message_stays_with_its_statement_in_a_long_log() {
     let mut out = Vec::new();
     let text = message.repeat(1_500);
     let mut source = std::io::BufReader::with_capacity(4_096, text.as_bytes());
-    patrolint::report::message::annotate(&mut source, super::Look::new(false, None), &mut out)
+    patrolint_incidents::message::annotate(&mut source, super::Look::new(false, None), &mut out)
         .expect("memory takes it");
     let shown = String::from_utf8_lossy(&out);
     assert_eq!(shown.matches("role \"***\" does not exist").count(), 1_500);
@@ -319,13 +319,14 @@ fn a_capture_of_a_json_log_has_the_same_events() {
 
 #[test]
 fn a_masked_value_of_the_dcs_is_still_json() {
-    use patrolint::model::disclosure::{Origin, redact};
+    use patrolint_model::disclosure::{Origin, redact};
     let others =
         [("/service/demo/config", r#"{"password": null, "token": true, "a": {"secret": [1e5, -1.5, {"b": false}]}}"#)];
     for (path, document) in DOCUMENTS.iter().chain(&others) {
         for secret in super::SPECIAL.map(|special| json!(super::secret(special)).to_string()) {
             let text = document.replace('§', &secret).replace('¶', &secret[1..secret.len() - 1]);
-            let Ok(mut tree) = patrolint::parse::json::parse(patrolint::input::source_map::SourceId(0), &text) else {
+            let Ok(mut tree) = patrolint_model::syntax::json::parse(patrolint_model::source_map::SourceId(0), &text)
+            else {
                 continue;
             };
             let masked = redact(&text, Some(&mut tree), Origin::of_key(path), &std::hash::RandomState::new());

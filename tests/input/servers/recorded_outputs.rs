@@ -1,13 +1,13 @@
 //! What etcdctl, psql, patronictl and ZooKeeper's tools print, as tests/live/recorders/record_outputs.py has recorded it in fixtures/outputs.
 
-use patrolint::analysis::Analysis;
-use patrolint::analysis::loading;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::frame::CoveredReport;
-use patrolint::report::overview::Report as Clusters;
-use patrolint::report::terminal::{Detail, Look};
 use patrolint::{File, Options};
+use patrolint_answer::document::terminal::{Detail, Look};
+use patrolint_answer::format::Format;
+use patrolint_answer::overview::Report as Clusters;
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::Analysis;
+use patrolint_output::frame::CoveredReport;
+use patrolint_output::report::Report;
 use serde_json::Value;
 
 const ETCDCTL: [&str; 2] = ["etcdctl-3.4", "etcdctl-3.5"];

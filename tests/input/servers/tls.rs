@@ -32,7 +32,7 @@ use crate::support::folder::folder;
 pub fn server_builder(
     version: &'static SupportedProtocolVersion,
 ) -> rustls::ConfigBuilder<ServerConfig, rustls::WantsVerifier> {
-    patrolint::input::online::tls::use_ring();
+    patrolint_live::client::tls::use_ring();
     let provider = CryptoProvider::get_default().expect("it is installed").clone();
     ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]).expect("ring has that version")
 }

@@ -1,6 +1,6 @@
 //! Zones, skew, daylight saving time and New Year.
 
-use patrolint::logs::timeline::ClockNote;
+use patrolint_logs::timeline::ClockNote;
 
 use super::{diagnose, events, logged};
 

@@ -1,6 +1,6 @@
 //! Repetitions become runs, and nothing that decides is dropped.
 
-use patrolint::logs::options::LogOptions;
+use patrolint_logs::options::LogOptions;
 
 use super::{diagnose_with, events, logged};
 

@@ -1,8 +1,8 @@
 //! What the real programs write in their many forms is read to the same events.
 
-use patrolint::analysis::loading;
-use patrolint::logs::message::catalogue::EventClass;
-use patrolint::parse::log::Program;
+use patrolint_formats::log::Program;
+use patrolint_incidents::loading;
+use patrolint_logs::message::catalogue::EventClass;
 use serde_json::Value;
 
 use super::{changes, diagnose, events, names_in, read};

@@ -1,7 +1,7 @@
 //! Masking keeps the word that explains a failure, and hides the secrets.
 
-use patrolint::logs::message::masking::Redaction;
-use patrolint::logs::options::LogOptions;
+use patrolint_logs::message::masking::Redaction;
+use patrolint_logs::options::LogOptions;
 
 use super::{diagnose_with, events};
 

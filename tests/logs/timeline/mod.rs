@@ -10,11 +10,11 @@ mod writers;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use patrolint::analysis::loading;
-use patrolint::logs::options::LogOptions;
-use patrolint::logs::timeline::LogEvent;
-use patrolint::report::diagnosis::Report;
 use patrolint::{File, Options};
+use patrolint_incidents::diagnosis::report::Report;
+use patrolint_incidents::loading;
+use patrolint_logs::options::LogOptions;
+use patrolint_logs::timeline::LogEvent;
 
 fn fixture(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/logs").join(path)

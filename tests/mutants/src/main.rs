@@ -1,7 +1,7 @@
 //! Writes every mutant of the files below a folder into one build: each expression that can be mutated becomes a `match` on
 //! `crate::mutant::at`, which asks the environment for the mutant to be. Prints the mutants as lines of JSON.
 //!
-//! `mutants ROOT FOLDER EXCLUDED`: rewrites `ROOT/FOLDER` in place and adds `ROOT/src/mutant.rs`. `EXCLUDED` is a file with a
+//! `mutants ROOT FOLDER EXCLUDED`: rewrites `ROOT/FOLDER` in place and adds `mutant.rs` to it. `EXCLUDED` is a file with a
 //! key in every line; a mutant or a whole place that it names is left as it is, because it does not compile.
 
 #![allow(clippy::disallowed_methods, reason = "the list is for patrolint")]
@@ -76,8 +76,8 @@ fn main() -> Result<(), Box<dyn Error>> {
         fs::write(&path, &writer.out)?;
         next = writer.next;
     }
-    fs::write(root.join("src/mutant.rs"), SWITCH.replace("COUNT", &next.to_string()))?;
-    let library = root.join("src/lib.rs");
+    fs::write(root.join(folder).join("mutant.rs"), SWITCH.replace("COUNT", &next.to_string()))?;
+    let library = root.join(folder).join("lib.rs");
     let text = fs::read_to_string(&library)?;
     fs::write(library, format!("{text}\n#[allow(missing_docs, clippy::all)]\npub mod mutant;\n"))?;
     Ok(())

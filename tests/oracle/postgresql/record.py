@@ -7,9 +7,9 @@
 ORACLE/src holds a folder per release of Patroni, SERVERS one per major of PostgreSQL with bin/postgres and bin/initdb.
 Written are, each time the same for the same input:
 
-- src/model/postgresql/parameter/server_table.rs: the parameters of each major, from pg_settings of a server in single-user mode and
+- crates/model/src/postgresql/parameter/server_table.rs: the parameters of each major, from pg_settings of a server in single-user mode and
   from `postgres --describe-config`;
-- src/model/postgresql/treatment/patroni_table.rs: how each release of Patroni validates parameters, from its own tables;
+- crates/model/src/postgresql/treatment/patroni_table.rs: how each release of Patroni validates parameters, from its own tables;
 - fixtures/oracle/postgresql/describe-config/MAJOR.tsv: name, context, type and limits that the server describes;
 - fixtures/oracle/postgresql/treatments.jsonl: what Patroni's own function makes of generated values.
 
@@ -229,7 +229,7 @@ def write_server_table(rows, newest):
         context = contexts.get(context, context.title())
         text += (f'    Parameter::new({quoted(name)}, {first}, {last}, {context}, {str(is_described).lower()}, '
                  f'{rust_kind(kind)}),\n')
-    write(ROOT / 'src/model/postgresql/parameter/server_table.rs', text + '];\n')
+    write(ROOT / 'crates/model/src/postgresql/parameter/server_table.rs', text + '];\n')
 
 
 def write_patroni_table(rows, starts):
@@ -246,7 +246,7 @@ def write_patroni_table(rows, starts):
     for (name, is_recovery, since, until, kind), editions in rows:
         place = 'recovery' if is_recovery else 'general'
         text += f'    Rule::{place}({quoted(name)}, {since}, {until}, {rust_kind(kind)}, {editions:#b}),\n'
-    write(ROOT / 'src/model/postgresql/treatment/patroni_table.rs', text + '];\n')
+    write(ROOT / 'crates/model/src/postgresql/treatment/patroni_table.rs', text + '];\n')
 
 
 # --- Recorded treatments --------------------------------------------------------------------------------------------

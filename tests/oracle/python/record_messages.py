@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records what every release of Patroni says: log lines, answers of the REST API, and messages of patronictl.
 
-    python tests/oracle/python/record_messages.py DIRECTORY > src/logs/message/recorded.tsv
+    python tests/oracle/python/record_messages.py DIRECTORY > crates/logs/src/message/recorded.tsv
 
 DIRECTORY holds the unpacked releases, DIRECTORY/<version>/patroni (tests/oracle/setup.sh makes it). A line has the message with `{}` for what
 is filled in, who says it (a level of the log, `loop` for the outcome of an HA loop, `rest`, `patronictl`), the function, and the

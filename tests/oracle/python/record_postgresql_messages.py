@@ -3,7 +3,7 @@
 
     python tests/oracle/python/record_postgresql_messages.py SOURCE_TREE... [--installed PREFIX...]
 
-The script writes `postgresql.tsv` and `translations/*.tsv` in src/logs/message/events. The translations refer to line numbers of
+The script writes `postgresql.tsv` and `translations/*.tsv` in crates/logs/src/message/events. The translations refer to line numbers of
 `postgresql.tsv`, so commit these files together.
 
 A SOURCE_TREE is an unpacked release of PostgreSQL. A PREFIX is an installation of a major version whose source is not at hand, such as
@@ -28,7 +28,7 @@ import sys
 from collections.abc import Iterator
 from typing import NamedTuple
 
-EVENTS = pathlib.Path(__file__).resolve().parents[3] / 'src/logs/message/events'
+EVENTS = pathlib.Path(__file__).resolve().parents[3] / 'crates/logs/src/message/events'
 MAJORS = ['9.6', *map(str, range(10, 30))]
 LANGUAGES = ['de', 'es', 'fr', 'it', 'ja', 'ko', 'pt_BR', 'ru', 'sv', 'uk', 'zh_CN']
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Prints the words that are shown of a log, for src/model/disclosure/words.txt: record_words.py POSTGRESQL_BIN SITE_PACKAGES
+"""Prints the words that are shown of a log, for crates/model/src/disclosure/words.txt: record_words.py POSTGRESQL_BIN SITE_PACKAGES
 
 They are the words in the messages of PostgreSQL's programs in the first folder, of Patroni and its clients in the second, of
 Python, libpq, OpenSSL, the operating system and HTTP, and the names of the modules, functions and classes that tracebacks show.

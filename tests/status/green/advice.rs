@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
-use patrolint::parse::shell::quoted;
-use patrolint::rules::registry::Registry;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::syntax::shell::quoted;
 use regex::Regex;
 
 use crate::status::green::{ask, run};

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use patrolint::Severity;
-use patrolint::analysis::loading;
-use patrolint::analysis::selection::covered;
-use patrolint::assessment::codes::Exit;
-use patrolint::decision::prediction::Question;
-use patrolint::report::format::Report;
-use patrolint::report::prediction;
 use patrolint::{File, Options};
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_decision::prediction::Question;
+use patrolint_incidents::loading;
+use patrolint_output::prediction;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
 use rayon::prelude::*;
 
 const BROKEN: [&str; 7] = [

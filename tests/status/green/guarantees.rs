@@ -2,28 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use patrolint::analysis::Analysis;
-use patrolint::analysis::loading;
-use patrolint::analysis::plan::plan_maintenance;
-use patrolint::analysis::selection::covered;
-use patrolint::assessment::codes::Exit;
-use patrolint::decision::api::{Kind, Request};
-use patrolint::decision::plan::action::Verb;
-use patrolint::decision::plan::goal::Goal;
-use patrolint::decision::prediction::event::Event;
-use patrolint::decision::prediction::{Question, Via};
-use patrolint::model::guarantee::Guarantee;
-use patrolint::model::problem::VoidedGuarantee;
-use patrolint::report::format::Report;
-use patrolint::report::format_names::Format;
-use patrolint::report::{overview, prediction};
-use patrolint::rules::example::examples;
-use patrolint::rules::registry::Registry;
 use patrolint::{AnalysisError, Detail, Look};
+use patrolint_answer::format::Format;
+use patrolint_answer::overview;
+use patrolint_answer::verdict::codes::Exit;
+use patrolint_decision::api::{Kind, Request};
+use patrolint_decision::prediction::event::Event;
+use patrolint_decision::prediction::{Question, Via};
+use patrolint_incidents::loading;
+use patrolint_lint::analysis::Analysis;
+use patrolint_lint::pages::example::examples;
+use patrolint_lint::pages::registry::Registry;
+use patrolint_model::guarantee::Guarantee;
+use patrolint_model::problem::VoidedGuarantee;
+use patrolint_output::prediction;
+use patrolint_output::report::Report;
+use patrolint_output::selection::covered;
+use patrolint_plans::plan::action::Verb;
+use patrolint_plans::plan::goal::Goal;
+use patrolint_plans::planner::plan_maintenance;
 
 /// The text of an answer whose exit code is 0.
 fn green(analysis: &Analysis, report: Result<Report<'_>, AnalysisError>) -> Option<String> {
-    let covered = covered(&analysis, report.ok()?);
+    let covered = covered(analysis, report.ok()?);
     let mut text = Vec::new();
     covered.write(Format::Text, Look::new(false, Some(10_000)), Detail::Full, &mut text).expect("it has a text");
     let text = String::from_utf8(text).expect("it is UTF-8").split_whitespace().collect::<Vec<_>>().join(" ");
@@ -42,7 +43,7 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
         });
         green(analysis, report)
     };
-    let plan = |goal| green(analysis, plan_maintenance(&analysis, &goal).map(|it| Report::Plan(Box::new(it))));
+    let plan = |goal| green(analysis, plan_maintenance(analysis, &goal).map(|it| Report::Plan(Box::new(it))));
     let with = |answer: Option<String>, claim: &str| answer.filter(|text| text.contains(claim));
     let member = voided.member.clone();
     let claims = match voided.guarantee {
@@ -61,7 +62,7 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
         Guarantee::Candidate => {
             let request = Request { candidate: member.clone(), ..Request::default() };
             let leader = analysis.predict(&Question::crash()).ok().and_then(|it| it.leader);
-            let steps = plan_maintenance(&analysis, &Goal::Reboot(leader.into_iter().collect()))
+            let steps = plan_maintenance(analysis, &Goal::Reboot(leader.into_iter().collect()))
                 .ok()
                 .filter(|it| it.plan.obstacle.is_none());
             let mut switchovers =

@@ -38,7 +38,7 @@ class Example:
         return self.has(KEYS) or self.is_probe()
 
     def patched(self):
-        """The example after its diffs, which are read as `src/rules/remedy.rs` reads them."""
+        """The example after its diffs, which are read as `crates/lint/src/pages/remedy.rs` reads them."""
         inputs = dict(self.inputs)
         for name, diff in self.diffs:
             for hunk in diff.split('\n@@\n'):

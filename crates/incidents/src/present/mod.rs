@@ -1,0 +1,181 @@
+//! Joins the history in the logs to the observed present: a "yes" ends the incidents on its subject, a "no" confirms them, and those
+//! that go on become problems.
+
+pub(crate) mod state;
+pub(crate) mod text;
+
+use patrolint_answer::condition::Condition;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
+use patrolint_evidence::world::World;
+use patrolint_formats::log::Stamp;
+use patrolint_model::command::commands_in;
+use patrolint_model::condition::HealthQuestion;
+use patrolint_model::guarantee::Guarantee;
+use patrolint_model::problem::{Problem, VoidedGuarantee};
+use patrolint_model::severity::Severity;
+use patrolint_model::traits::Trait;
+use patrolint_model::truth::Truth;
+
+use crate::diagnosis::chain::Explanation;
+use crate::diagnosis::words::subject;
+use crate::diagnosis::{Action, Diagnosis, Incident};
+use crate::present::state::failed_action;
+
+/// A capture reads the logs after the state, and waits this long for them over ssh.
+const COLLECTION_SECONDS: f64 = 180.0;
+/// No time zone is further ahead of UTC.
+const ZONE_SECONDS: f64 = 14.0 * 3600.0;
+
+/// Ends every incident whose subject was seen to work.
+///
+/// Returns whether the present of the only cluster was observed: at once, and after everything else that the input tells of.
+pub(crate) fn end_incidents(
+    snapshot: &Snapshot,
+    given: Given,
+    diagnosis: &Diagnosis,
+    explanations: &mut [Explanation],
+    problems: &[Problem],
+) -> bool {
+    let [cluster] = snapshot.clusters.as_slice() else { return false };
+    let Some(taken_at) = cluster.taken_at.filter(|_| cluster.is_read_at_once) else { return false };
+    let end = end_of_logs(diagnosis);
+    let is_earlier = |end: Stamp| {
+        let margin = if end.offset_seconds().is_some() { COLLECTION_SECONDS } else { ZONE_SECONDS };
+        end.seconds() <= taken_at + margin
+    };
+    // Logs that the capture did not collect may be later, or those of another cluster.
+    let has_other_logs = !snapshot.has_collected_logs && !diagnosis.material.timeline.events.is_empty();
+    let has_pasted_request = diagnosis.incidents.iter().any(|it| it.is_requested() && it.time.is_none());
+    if has_other_logs || !end.is_none_or(is_earlier) || diagnosis.material.window.until.is_some() || has_pasted_request
+    {
+        return false;
+    }
+    let world = World::collect(cluster, given);
+    let condition = Condition::of(cluster, &world, problems);
+    let config = world.read_by_leader().config();
+    let longest_loop = (config.loop_wait_seconds + config.retry_timeout_seconds) as f64;
+    // Without a zone, the logs can be compared only with their own end.
+    let now = end.filter(|end| end.offset_seconds().is_none()).map_or(taken_at, Stamp::seconds);
+    for (incident, explanation) in diagnosis.incidents.iter().zip(explanations) {
+        let times = explanation.chain.iter().flat_map(|link| link.until.or(link.time));
+        let last_seen = times.chain(incident.until).chain(incident.time).map(Stamp::seconds).reduce(f64::max);
+        if last_seen.is_some_and(|it| has_ended(&condition, cluster, incident, explanation, now - it <= longest_loop)) {
+            (explanation.is_ongoing, explanation.is_unconfirmed, explanation.is_promoting) = (false, false, false);
+            explanation.has_leader_again |= incident.is_open_race();
+            explanation.chain.iter_mut().for_each(|link| link.is_ongoing = false);
+        }
+    }
+    condition.is_decided()
+}
+
+/// If the logs end in a failure and do not show whether it lasts, the same kind of failure in the state shows that it does.
+pub(crate) fn confirm_incidents(incidents: &[Incident], explanations: &mut [Explanation], problems: &[Problem]) {
+    for (incident, explanation) in incidents.iter().zip(explanations) {
+        let is_same = |it: &Problem| match failed_action(it).filter(|_| it.is_broken_now()) {
+            Some(Action::Write) if explanation.lacks_primary => true,
+            Some(Action::Join) if !it.names().any(|name| incident.nodes.contains(name)) => false,
+            action => action == Some(incident.action),
+        };
+        if explanation.is_unconfirmed && explanation.is_latest && incident.is_failing() && problems.iter().any(is_same)
+        {
+            (explanation.is_ongoing, explanation.is_unconfirmed) = (true, false);
+        }
+    }
+}
+
+fn end_of_logs(diagnosis: &Diagnosis) -> Option<Stamp> {
+    let times = diagnosis.material.timeline.events.iter().filter_map(|event| event.until.or(event.time));
+    times.max_by_key(|time| time.micros())
+}
+
+fn has_ended(
+    condition: &Condition,
+    cluster: &ClusterSnapshot,
+    incident: &Incident,
+    explanation: &Explanation,
+    is_still_logged: bool,
+) -> bool {
+    // None of the six questions is about these, so only their silence tells.
+    if explanation.is_advisory() {
+        return !is_still_logged && !explanation.chain.iter().any(|link| link.blocks_start && link.is_ongoing);
+    }
+    let members = explanation.chain.iter().flat_map(|link| &link.member).chain(&incident.nodes);
+    let mut members = members.filter(|name| condition.members.contains_key(*name));
+    let is_yes = |question| condition.answer_to(question) == Truth::Yes;
+    // Errors that keep coming can be those of the applications.
+    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
+    match if is_series { HealthQuestion::Writes } else { question_of(incident.action) } {
+        // The login of a superuser does not show that the applications get in.
+        HealthQuestion::Writes => {
+            let is_denied = condition.answer_to(HealthQuestion::Writes) == Truth::No;
+            !is_denied && is_yes(HealthQuestion::Primary) && (cluster.takes_client_writes || !is_still_logged)
+        }
+        HealthQuestion::Members | HealthQuestion::Changes => match members.next() {
+            Some(first) => condition.works(first) && members.all(|name| condition.works(name)),
+            None => is_yes(HealthQuestion::Members),
+        },
+        question => is_yes(question) && is_yes(HealthQuestion::Primary),
+    }
+}
+
+fn question_of(action: Action) -> HealthQuestion {
+    match action {
+        Action::Outage => HealthQuestion::Dcs,
+        Action::Switchover | Action::Failover | Action::Demotion => HealthQuestion::Primary,
+        Action::Write => HealthQuestion::Writes,
+        Action::Join => HealthQuestion::Members,
+        Action::Loop => HealthQuestion::Changes,
+    }
+}
+
+/// An incident in the logs that goes on. The rules report what the state alone shows.
+pub(crate) fn logged_problem(
+    cluster: &ClusterSnapshot,
+    incident: &Incident,
+    explanation: &Explanation,
+) -> Option<Problem> {
+    let is_logged = incident.time.is_some() || explanation.chain.iter().any(|link| link.evidence.is_some());
+    if !is_logged || !explanation.is_ongoing {
+        return None;
+    }
+    let (root, fix, is_harming) = (explanation.chain.first(), explanation.fixes.first(), explanation.is_harming());
+    let member = root.and_then(|link| link.member.clone());
+    let guarantee = if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health };
+    let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
+    let repair = fix.and_then(|fix| fix.run.clone());
+    let commands = repair.iter().flat_map(|text| commands_in(text, cluster.name(), &|name| cluster.has_member(name)));
+    Some(Problem {
+        commands: commands.collect(),
+        code: root.map_or("in the logs", |link| &link.code).to_owned(),
+        slug: root.map(|link| link.slug.clone()).unwrap_or_default(),
+        severity: if is_harming { Severity::Error } else { Severity::Warning },
+        message: message.trim_end_matches('.').to_owned(),
+        help: fix.map(|fix| fix.text.clone()),
+        subject: explanation.chain.iter().filter_map(|link| link.member.clone()).collect(),
+        voids: Vec::from_iter(is_harming.then(|| (guarantee, member.clone()))),
+        member,
+        denies: is_harming.then(|| question_of(incident.action)),
+        is_error: is_harming,
+        is_transient: true,
+        is_logged: true,
+        repair,
+        traits: Vec::from_iter((!explanation.has_root_cause()).then_some(Trait::Symptom)),
+        ..Problem::default()
+    })
+}
+
+/// What the incidents void that still do harm, and that no finding shows. The answers take a finding into account already, and an
+/// unknown would only block the plan that repairs it.
+pub(crate) fn beside_state(logged: &[Problem], voided: &[VoidedGuarantee]) -> Vec<VoidedGuarantee> {
+    let is_shown = |incident: &Problem, it: &VoidedGuarantee| match incident.subject.as_slice() {
+        // An incident of the DCS names no member, and the rules report it as the loss of automatic failover.
+        [] => it.is_broken_now() || it.is_error && it.guarantee == Guarantee::AutomaticFailover,
+        members => it.is_broken_now() && it.member.as_ref().is_none_or(|member| members.contains(member)),
+    };
+    let help = Some("for the fix, run patrolint diagnose on the same input".to_owned());
+    let unshown = logged.iter().filter(|incident| !voided.iter().any(|it| is_shown(incident, it)));
+    let mut ongoing = Vec::from_iter(unshown.flat_map(|it| Problem { help: help.clone(), ..it.clone() }.voided()));
+    ongoing.dedup();
+    ongoing
+}

@@ -1,0 +1,365 @@
+//! Takes snapshots of live clusters: sends all requests in parallel, and makes files of the answers.
+//!
+//! A connection in; files in the forms that the offline path reads out, secrets hidden. So a live
+//! cluster is judged from these files, and a capture replays it.
+
+pub mod backups;
+pub mod bundle;
+pub mod client_address;
+mod cluster_view;
+mod clusters;
+mod expected_cluster;
+mod files;
+mod former_members;
+pub mod host;
+mod key_history;
+#[cfg(feature = "kubernetes")]
+mod kubernetes;
+pub mod local_logs;
+pub mod log_excerpt;
+pub mod log_places;
+pub mod logs;
+mod marks;
+mod members;
+mod pod_logs;
+pub mod probes;
+mod progress;
+pub mod proxy;
+pub mod remote;
+pub mod sql;
+pub mod tools;
+mod unreachable;
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join;
+
+use crate::capture::cluster_view::{ClusterView, keep_one_view};
+use crate::capture::files::Writer;
+pub use crate::capture::files::{file_name, redacted_configuration};
+use patrolint_formats::dcs_server::DcsServer;
+use patrolint_formats::dump::UNCONFIRMED;
+use patrolint_formats::input::RawFile;
+use patrolint_formats::key_layout::with_single_slashes;
+use patrolint_logs::message::masking::KnownSecrets;
+
+use crate::capture::members::{Asked, MemberId, api_urls_of_view, published_urls};
+use crate::capture::probes::{ProbeTarget, Probed};
+use crate::client;
+use crate::client::address::{Address, WITHHELD};
+use crate::client::pods::Pods;
+use crate::client::rest_api::Members;
+use crate::client::settings::{Dcs, Limits, Tls};
+use crate::client::{DcsReader, Keys, OnlineError, clock, pods, raft};
+
+/// How often a picture is taken before a cluster that will not hold still is taken as it is.
+const ATTEMPTS: usize = 3;
+
+/// What to take a picture of.
+#[derive(Clone, Debug)]
+pub struct Target {
+    /// Address and settings of the DCS.
+    pub dcs: Dcs,
+    /// `namespace`, without slashes at the ends.
+    pub namespace: String,
+    /// The cluster; `None`: every one below the namespace.
+    pub scope: Option<String>,
+    /// The Citus group of the configuration, which is all that the own member shows.
+    pub group: Option<u32>,
+    /// TLS of the members' REST APIs.
+    pub rest_api: Tls,
+    /// A member's REST API that reports the others if the DCS does not answer.
+    pub own_api_url: Option<Address>,
+    /// The REST API of `--member-url`, which has to belong to the cluster.
+    pub named_member: Option<Address>,
+    /// Whether the name of the cluster is beyond doubt, so that a DCS without its keys needs no further question.
+    pub expects_empty_dcs: bool,
+    /// The members that `init` has seen, with their hosts.
+    pub saved_hosts: BTreeMap<String, String>,
+    /// What to wait for, at most.
+    pub limits: Limits,
+    /// What to request from the members.
+    pub scale: Scale,
+    /// What is read beside the DCS and the REST APIs.
+    pub probes: ProbeTarget,
+}
+
+/// How much is requested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Scale {
+    /// What verdicts need.
+    Verdicts,
+    /// What verdicts need if there are no keys.
+    Views,
+    /// Everything that may help a reader without access to the cluster.
+    Everything,
+}
+
+/// A snapshot of one or more live clusters.
+#[derive(Clone, Debug, Default)]
+pub struct Picture {
+    /// The files, a folder for each cluster.
+    pub files: Vec<RawFile>,
+    /// What did not work, in words.
+    pub failures: Vec<String>,
+    /// When it was taken, in seconds since 1970.
+    pub taken_at: u64,
+    /// The secrets of the configuration, which no log may show. They are in none of the files.
+    pub(crate) secrets: KnownSecrets,
+}
+
+/// Why there is no picture at all; the environment or the settings are to blame.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, miette::Diagnostic)]
+pub enum CaptureError {
+    /// Settings that lead nowhere.
+    #[error(transparent)]
+    #[diagnostic(transparent)]
+    Online(#[from] OnlineError),
+    /// Neither the DCS nor a member answers.
+    #[error("cannot read the cluster: {dcs}{}", .member.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default())]
+    #[diagnostic(help("{}", client::server_words::advice(dcs)))]
+    NoAnswer {
+        /// The result of reading the DCS.
+        dcs: String,
+        /// The result of querying the own member, if one is configured.
+        member: Option<String>,
+    },
+    /// No member answers, and only members can read the DCS.
+    #[error("cannot read the cluster, because Patroni does not respond: {reason}")]
+    #[diagnostic(help(
+        "start Patroni there, or name another member with --member-url http://HOST:8008; Raft and Exhibitor are read through a member"
+    ))]
+    NoMember {
+        /// The result of querying the own member.
+        reason: String,
+    },
+    /// The DCS holds no such cluster.
+    #[error("the DCS contains no cluster {scope} below /{namespace}")]
+    NoCluster {
+        /// The selected one.
+        scope: String,
+        /// Where it was looked for.
+        namespace: String,
+        /// What is there instead.
+        #[help]
+        help: String,
+    },
+    /// `--member-url` leads to another cluster than the other options.
+    #[error("--member-url leads to {found}, but the other options select cluster {scope}")]
+    #[diagnostic(help("name the configuration of that member's cluster with -c, or leave out --member-url"))]
+    OtherCluster {
+        /// The selected one.
+        scope: String,
+        /// The member's cluster, in words.
+        found: String,
+    },
+    /// The DCS holds no cluster at all.
+    #[error("the DCS contains no cluster below /{namespace}")]
+    #[diagnostic(help("check the namespace of the nodes; the default is service"))]
+    NoClusters {
+        /// Where it was looked for.
+        namespace: String,
+    },
+}
+
+/// Receives the progress of a snapshot.
+pub trait Progress {
+    /// So many members have answered or failed to, of so many.
+    fn members(&self, done: usize, all: usize);
+}
+
+/// Takes a picture.
+///
+/// The DCS is read before and after the members are queried; if the leader, `/sync` or `/failover` has changed meanwhile, all is
+/// done again, a few times at most.
+///
+/// # Errors
+///
+/// Nothing at all can be read, or the cluster is not there.
+pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, CaptureError> {
+    let started = clock::now();
+    // What takes that long to read will not hold still the next time either.
+    let slow = target.limits.dcs.as_secs_f64();
+    let readers = Readers::new(target)?;
+    let prefix = prefix(target);
+    let mut taken = once(target, &readers, &prefix, progress).await?;
+    for attempt in 1..=ATTEMPTS {
+        // Without a majority nothing moves.
+        let Some(keys) = taken.keys.as_ref().ok().filter(|keys| keys.stale.is_none()) else { break };
+        let moved = match readers.keys(&prefix, target).await {
+            Ok(again) => moved(target, keys, &again),
+            Err(error) => vec![format!("it could not be read a second time: {error}")],
+        };
+        match moved.as_slice() {
+            [] => break,
+            moved if attempt == ATTEMPTS || slow < clock::now() - started => {
+                taken.doubts.extend(moved.iter().cloned());
+                break;
+            }
+            _ => taken = once(target, &readers, &prefix, progress).await?,
+        }
+    }
+    let mut warnings =
+        Vec::from_iter(expected_cluster::check_named_member(target, &readers.members, &taken.asked).await?);
+    if taken.keys.as_ref().is_ok_and(|keys| keys.keys.is_empty()) {
+        warnings.extend(expected_cluster::check_empty_dcs(target, readers.keys.as_ref(), &taken.asked).await?);
+    }
+    let clusters = target.clusters(taken.keys.as_ref().ok(), &taken.asked);
+    let mut picture = Writer { target, started, ended: clock::now() }.write(&taken, &clusters);
+    picture.failures.extend(warnings);
+    probes::add(target, &clusters, &taken.probed, &taken.asked, &mut picture).await;
+    Ok(picture)
+}
+
+/// The reader of a DCS.
+fn reader(target: &Target, limits: Limits) -> Result<Box<dyn DcsReader>, OnlineError> {
+    match &target.dcs {
+        Dcs::Raft(_) | Dcs::Exhibitor => Ok(Box::new(ClusterView::new(target, limits)?)),
+        #[cfg(feature = "kubernetes")]
+        Dcs::Kubernetes(settings) => Ok(Box::new(kubernetes::Kubernetes::new(settings, limits))),
+        dcs => client::reader(dcs, limits),
+    }
+}
+
+/// What was read in one go.
+pub(crate) struct Taken {
+    keys: Result<Keys, OnlineError>,
+    servers: Vec<DcsServer>,
+    asked: Vec<Asked>,
+    probed: Probed,
+    doubts: Vec<String>,
+    /// Which credentials servers were not sent, and why, in words.
+    withheld: Vec<String>,
+}
+
+/// The readers of the DCS and of the members.
+struct Readers {
+    keys: Box<dyn DcsReader>,
+    servers: Box<dyn DcsReader>,
+    members: Members,
+    pods: Option<Box<dyn Pods>>,
+}
+
+impl Readers {
+    fn new(target: &Target) -> Result<Self, OnlineError> {
+        // First the list of servers, then their status: together no longer than for the keys.
+        let half = Limits { dcs: target.limits.dcs / 2, ..target.limits };
+        Ok(Self {
+            keys: reader(target, target.limits)?,
+            servers: reader(target, half)?,
+            members: Members::new(&target.rest_api, target.limits)?,
+            pods: pods::of(&target.dcs, target.limits),
+        })
+    }
+
+    async fn keys(&self, prefix: &str, target: &Target) -> Result<Keys, OnlineError> {
+        let mut keys = self.keys.keys(prefix).await?.within(target.limits)?;
+        target.keep_selected(&mut keys);
+        Ok(keys)
+    }
+}
+
+async fn once(
+    target: &Target,
+    readers: &Readers,
+    prefix: &str,
+    progress: &dyn Progress,
+) -> Result<Taken, CaptureError> {
+    let (told, mut servers) =
+        join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
+    let Read { mut keys, asked, probed, withheld } = told?;
+    if let (Ok(keys), Dcs::Raft(_)) = (&mut keys, &target.dcs) {
+        // Patroni reads its own copy of the keys, so its answers do not show that.
+        keys.stale = raft::lost_majority(&servers);
+    }
+    if let (Ok(_), Dcs::Kubernetes(_)) = (&keys, &target.dcs) {
+        // One address stands for all API servers. The lists needed a majority of etcd, so a single server's failure is no outage.
+        servers.iter_mut().for_each(|server| server.error = None);
+    }
+    let withheld = keys.iter().filter_map(|keys| keys.withheld.clone()).chain(withheld).collect();
+    let stale = keys.iter().filter_map(|keys| keys.stale.as_ref());
+    let stale = stale.map(|why| match target.dcs {
+        Dcs::Raft(_) => why.clone(),
+        _ => format!("{UNCONFIRMED}: {why}"),
+    });
+    let doubts = stale.chain(keys.iter().flat_map(|keys| keys.doubts.iter().cloned())).collect();
+    Ok(Taken { keys, servers, asked, probed, doubts, withheld })
+}
+
+/// The keys, and what the members answer that they name.
+struct Read {
+    keys: Result<Keys, OnlineError>,
+    asked: Vec<Asked>,
+    probed: Probed,
+    /// Why members were queried without credentials, in words.
+    withheld: Option<String>,
+}
+
+async fn keys_and_members(
+    target: &Target,
+    readers: &Readers,
+    prefix: &str,
+    progress: &dyn Progress,
+) -> Result<Read, CaptureError> {
+    let members = &readers.members;
+    members.http().start_over();
+    let is_read_through_members = target.dcs.is_read_through_members();
+    let keys = readers.keys(prefix, target).await;
+    let urls = match &keys {
+        Ok(keys) if keys.keys.is_empty() => BTreeMap::from_iter(own_url(target)),
+        Ok(keys) => published_urls(keys, target, "api_url", target.own_api_url.as_ref()),
+        Err(error @ (OnlineError::File { .. } | OnlineError::Settings(_))) => return Err(error.clone().into()),
+        Err(error) => match &target.own_api_url {
+            Some(url) => {
+                api_urls_of_view(members, url, target).await.map_err(|member| match is_read_through_members {
+                    true => CaptureError::NoMember { reason: member.to_string() },
+                    false => CaptureError::NoAnswer { dcs: error.to_string(), member: Some(member.to_string()) },
+                })?
+            }
+            None => return Err(CaptureError::NoAnswer { dcs: error.to_string(), member: None }),
+        },
+    };
+    let is_withheld = urls.values().flatten().any(|url| members.http().withholds_certificate(url));
+    let withheld = is_withheld.then(|| format!("members were queried without the client certificate; {WITHHELD}"));
+    let has_keys_of_view = is_read_through_members && keys.is_ok();
+    // Without keys a verdict rests on the members' views, so a live run needs them as much as a capture does.
+    let needs_views = has_keys_of_view || keys.is_err();
+    let scale = if needs_views && target.scale == Scale::Verdicts { Scale::Views } else { target.scale };
+    // At once, so that a dead host costs one timeout.
+    let (ids, pods) = (Vec::from_iter(urls.keys().cloned()), readers.pods.as_deref());
+    let asking = members::ask_all(members, pods, urls, target.limits, scale, progress);
+    let (mut asked, probed) = join(asking, probes::read(target, keys.as_ref().ok(), &ids, pods)).await;
+    if has_keys_of_view {
+        keep_one_view(&mut asked);
+    }
+    Ok(Read { keys, asked, probed, withheld })
+}
+
+/// The member of the configuration, if its cluster is the selected one.
+fn own_url(target: &Target) -> Option<(MemberId, Option<Address>)> {
+    let name = target
+        .probes
+        .own_member
+        .clone()
+        .filter(|_| target.scope.is_some() && target.scope == target.probes.own_scope)?;
+    Some((MemberId { cluster: target.cluster().base(), name }, Some(target.own_api_url.clone()?)))
+}
+
+/// Everything below this path is read.
+fn prefix(target: &Target) -> String {
+    let base = with_single_slashes(&format!("/{}/{}", target.namespace, target.scope.as_deref().unwrap_or_default()));
+    if base.ends_with('/') { base } else { base + "/" }
+}
+
+/// Which of the keys that decide are others than before.
+fn moved(target: &Target, before: &Keys, after: &Keys) -> Vec<String> {
+    const DECISIVE: [&str; 3] = ["leader", "sync", "failover"];
+    let decisive = |keys: &Keys| -> BTreeMap<String, Vec<u8>> {
+        let keys = target.cluster_keys(keys).into_iter().filter(|key| DECISIVE.contains(&key.name));
+        keys.map(|key| (key.stored.path.clone(), key.stored.value.clone())).collect()
+    };
+    let (before, after) = (decisive(before), decisive(after));
+    let paths: std::collections::BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let moved = paths.into_iter().filter(|path| before.get(*path) != after.get(*path));
+    moved.map(|path| format!("{path} changed while it was read")).collect()
+}

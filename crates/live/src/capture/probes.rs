@@ -1,0 +1,173 @@
+//! The probes of a capture: PostgreSQL on each member, this host, and the client path.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::{OptionFuture, join, join_all, join3};
+use futures_util::{StreamExt as _, stream};
+use serde_json::json;
+
+use patrolint_formats::input::RawFile;
+use patrolint_model::probe::{CONNECTION, Probe, ProbeLayer, REPLICA_LOGINS};
+
+use crate::capture::client_address::ClientAddress;
+use crate::capture::clusters::CapturedCluster;
+use crate::capture::members::{Asked, MemberId, published_urls};
+use crate::capture::proxy::Proxy;
+use crate::capture::sql::SqlTarget;
+use crate::capture::{Picture, Target, file_name, former_members};
+use crate::client::Keys;
+use crate::client::clock::Stopwatch;
+use crate::client::pods::Pods;
+
+/// What is read beside the DCS and the REST APIs.
+#[derive(Clone, Debug, Default)]
+pub struct ProbeTarget {
+    /// PostgreSQL, if it is read.
+    pub sql: Option<SqlTarget>,
+    /// Whether a server that cannot be read is a failure of the capture.
+    pub is_sql_required: bool,
+    /// The clients' addresses that are tried.
+    pub clients: Vec<ClientAddress>,
+    /// The proxies whose running state is read, and through which the clients' way is followed.
+    pub proxies: Vec<Proxy>,
+    /// The probes of the files that the site's options name.
+    pub of_site: Vec<Probe>,
+    /// The probes of this host and its programs, if it is a member's.
+    pub local: Vec<Probe>,
+    /// The cluster of the configuration, to which the local probes belong.
+    pub own_scope: Option<String>,
+    /// The member of the configuration.
+    pub own_member: Option<String>,
+}
+
+/// What PostgreSQL and the client path have answered.
+pub(super) struct Probed {
+    sql: BTreeMap<MemberId, Probe>,
+    /// The probes of the own cluster that are about none of its members, each with a name for its file.
+    others: Vec<(String, Probe)>,
+}
+
+/// Reads these members, those that have left, and the client path, all at once.
+pub(super) async fn read(target: &Target, keys: Option<&Keys>, ids: &[MemberId], pods: Option<&dyn Pods>) -> Probed {
+    let (wanted, clusters) = (&target.probes, target.clusters(keys, &[]));
+    let is_own = |id: &MemberId| {
+        let scope = clusters.get(&id.cluster).map(|it| &it.name.scope).or(target.scope.as_ref());
+        scope.is_some() && scope == wanted.own_scope.as_ref()
+    };
+    let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, ids, pods, &is_own)));
+    let former = wanted.sql.as_ref().zip(keys).filter(|_| pods.is_none());
+    let former = OptionFuture::from(former.map(|(sql, keys)| former_members::probes(sql, target, keys)));
+    let (sql, former, mut others) = join3(sql, former, of_client_path(target, keys)).await;
+    others.extend(former.into_iter().flatten().map(|(name, probe)| (format!("{}-former", file_name(&name)), probe)));
+    Probed { sql: sql.unwrap_or_default(), others }
+}
+
+/// Adds all probes to the picture.
+pub(super) async fn add(
+    target: &Target,
+    clusters: &BTreeMap<String, CapturedCluster>,
+    Probed { sql, others }: &Probed,
+    asked: &[Asked],
+    picture: &mut Picture,
+) {
+    let wanted = &target.probes;
+    let is_own =
+        |id: &MemberId| clusters.get(&id.cluster).is_some_and(|it| wanted.own_scope.as_ref() == Some(&it.name.scope));
+    let mut add = |cluster: &str, path: String, probe: &Probe| {
+        let Some(CapturedCluster { folder, .. }) = clusters.get(cluster) else { return };
+        let (name, bytes) = (format!("{folder}/{path}.jsonl"), probe.to_lines().into_bytes());
+        picture.files.push(RawFile { name, bytes, ..RawFile::default() });
+    };
+    for (id, probe) in sql {
+        add(&id.cluster, format!("sql/{}", file_name(&id.name)), probe);
+        if let Some(target) = wanted.sql.as_ref().filter(|_| is_own(id))
+            && let Some(refusal) = target.refused_superuser(probe).await
+        {
+            add(&id.cluster, format!("tools/{}-superuser", file_name(&id.name)), &refusal);
+        }
+    }
+    // Of a Citus cluster, the folder is that of the group with the own member.
+    let own_member = wanted.local.iter().find_map(|probe| probe.member.as_deref());
+    let ids = || asked.iter().map(|asked| &asked.id);
+    let own = ids().filter(|id| is_own(id)).max_by_key(|id| Some(id.name.as_str()) == own_member);
+    let member = file_name(own_member.unwrap_or("node"));
+    for (id, (index, probe)) in own.iter().flat_map(|id| std::iter::repeat(id).zip(wanted.local.iter().enumerate())) {
+        let path =
+            if probe.layer == ProbeLayer::Host { format!("host/{member}") } else { format!("tools/{member}-{index}") };
+        add(&id.cluster, path, probe);
+    }
+    if let Some((id, from)) = own.zip(own_member) {
+        let tried = sql.iter().filter(|(other, probe)| {
+            other.cluster == id.cluster && other.name != from && probe.field("logins", "from_member") == from
+        });
+        let results =
+            tried.filter_map(|(other, probe)| Some((&other.name, probe.field("logins", "replication").get("result")?)));
+        let results = BTreeMap::from_iter(results);
+        if !results.is_empty() {
+            let probe = Probe::of_tool(REPLICA_LOGINS, json!({"member": from, "results": results}));
+            add(&id.cluster, format!("tools/{member}-logins"), &probe);
+        }
+    }
+    if let Some(id) = own.or_else(|| ids().next()) {
+        others.iter().for_each(|(name, probe)| add(&id.cluster, format!("tools/{name}"), probe));
+    }
+    let failures = sql.iter().filter(|_| wanted.is_sql_required);
+    picture.failures.extend(
+        failures.filter_map(|(id, probe)| Some(format!("{}, PostgreSQL: {}", id.name, probe.errors.get(CONNECTION)?))),
+    );
+}
+
+/// The probes of the clients' address and of the proxies, each with a name for its file.
+async fn of_client_path(target: &Target, keys: Option<&Keys>) -> Vec<(String, Probe)> {
+    let ProbeTarget { sql, clients, proxies, of_site, .. } = &target.probes;
+    let proxies = Vec::from_iter(BTreeMap::from_iter(proxies.iter().map(|proxy| (&proxy.file, proxy))).into_values());
+    let logins = clients.iter().map(async |client| {
+        let published =
+            |keys| published_urls(keys, target, "conn_url", sql.as_ref().and_then(|it| it.published.as_ref()));
+        client.probe(&proxies, &Vec::from_iter(keys.map(published).unwrap_or_default().into_values().flatten())).await
+    });
+    let states =
+        proxies.iter().map(|proxy| proxy.state(clients.iter().find_map(|it| it.host_of(proxy)), target.limits));
+    let (logins, states) = join(join_all(logins), join_all(states)).await;
+    let of_proxies = states.into_iter().flatten().chain(of_site.iter().cloned()).enumerate();
+    let of_proxies = of_proxies.map(|(index, probe)| (format!("proxy.{index}"), probe));
+    let names = ["client-dsn".to_owned()].into_iter().chain((2..).map(|number| format!("client-dsn.{number}")));
+    of_proxies.chain(names.zip(logins)).collect()
+}
+
+async fn of_members(
+    sql: &SqlTarget,
+    target: &Target,
+    keys: Option<&Keys>,
+    ids: &[MemberId],
+    pods: Option<&dyn Pods>,
+    is_own: &dyn Fn(&MemberId) -> bool,
+) -> BTreeMap<MemberId, Probe> {
+    let published = |keys| published_urls(keys, target, "conn_url", sql.published.as_ref());
+    let addresses = keys.map(published).unwrap_or_default();
+    let leader_keys = keys.into_iter().flat_map(|keys| target.cluster_keys(keys)).filter(|key| key.name == "leader");
+    let leaders: BTreeMap<&str, &str> =
+        leader_keys.filter_map(|key| Some((key.base, str::from_utf8(&key.stored.value).ok()?))).collect();
+    // A member of another cluster can have the name of the own one.
+    let elsewhere = sql.away_from_members();
+    let (limits, watch) = (target.limits, Stopwatch::start());
+    let read = async |(index, id): (usize, &MemberId)| {
+        if limits.members <= index || limits.all_members().as_millis() <= u128::from(watch.milliseconds()) {
+            let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
+            probe.add_error(CONNECTION, "it was not read, because there are too many members");
+            return (id.clone(), probe);
+        }
+        let sql = if is_own(id) { sql } else { &elsewhere };
+        let leader = leaders.get(id.cluster.as_str()).copied();
+        let probe = match pods {
+            Some(pods) => {
+                let details = keys.and_then(|keys| keys.details.get(&format!("{}/members/{}", id.cluster, id.name)));
+                let ip = details.into_iter().flatten().find(|(name, _)| *name == "pod_ip");
+                sql.probe_pod(pods, id, ip.map(|(_, ip)| ip.as_str()), leader).await
+            }
+            None => sql.probe(id, addresses.get(id).and_then(Option::as_ref), leader).await,
+        };
+        (id.clone(), probe)
+    };
+    stream::iter(ids.iter().enumerate()).map(read).buffer_unordered(limits.members_at_once).collect().await
+}

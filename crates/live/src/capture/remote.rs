@@ -1,0 +1,364 @@
+//! Takes a capture on each member's host over ssh, and merges what only that host knows.
+//!
+//! The hosts come from the DCS and the archives from other machines, so neither is trusted.
+
+use std::collections::BTreeMap;
+use std::thread;
+
+use reqwest::Url;
+use serde_json::Value;
+
+use patrolint_formats::capture_additions;
+use patrolint_formats::capture_additions::{LOG_SOURCES_MARK, LogSources};
+use patrolint_formats::input::RawFile;
+use patrolint_formats::input::child_process::Termination;
+use patrolint_formats::input::files::archive;
+use patrolint_logs::message::ssh::reason_in;
+use patrolint_model::probe::{Probe, ProbeLayer};
+use patrolint_model::secrets::prose;
+
+use crate::capture::files::MANIFEST;
+use crate::capture::key_history::KEY_HISTORY;
+use crate::capture::logs::{MemberLogs, SOURCES};
+use crate::capture::{Picture, file_name};
+use crate::client::ssh;
+use crate::client::ssh::{Ssh, SshError};
+
+/// The largest archive of a member, in bytes.
+pub const MAX_ARCHIVE_BYTES: u64 = 12 << 20;
+
+/// The most that it may take when it is unpacked, in bytes.
+const MAX_UNPACKED_BYTES: u64 = 32 << 20;
+
+/// The largest configuration or probe, in bytes.
+const MAX_FILE_BYTES: usize = 1 << 20;
+
+/// The most logs, and the most other files, of one member.
+const MAX_LOGS: usize = 250;
+const MAX_OTHER_FILES: usize = 16;
+
+/// The most members that are visited, and how many at a time.
+const MAX_MEMBERS: usize = 64;
+const AT_ONCE: usize = 8;
+
+/// In the remote command, this stands for the name of the member.
+const MEMBER_PLACEHOLDER: &str = "{member}";
+
+/// A member whose host is visited.
+#[derive(Clone, Debug)]
+pub struct RemoteMember {
+    /// Its name.
+    pub name: String,
+    /// Its host, unchecked; `None`: the DCS has none.
+    pub host: Option<String>,
+    /// Whether its key has expired. It may have crashed, or have been removed long ago.
+    pub is_former: bool,
+    /// The folder of its cluster.
+    pub folder: String,
+}
+
+/// Why a member's host gave nothing.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RemoteError {
+    /// ssh did not run to its end.
+    #[error(transparent)]
+    Ssh(#[from] SshError),
+    /// The member's key has no address.
+    #[error("the DCS has no usable address for it")]
+    NoHost,
+    /// The name could mean something to the remote shell.
+    #[error("its name has characters that are not safe in a command")]
+    UnsafeName,
+    /// There are too many members.
+    #[error("only {MAX_MEMBERS} members are visited")]
+    TooMany,
+    /// ssh or the remote command failed.
+    #[error("ssh ended with exit code {code}{}", .reason.map(|reason| format!(": {reason}")).unwrap_or_default())]
+    Failed {
+        /// 255 is ssh's own.
+        code: i32,
+        /// Why ssh itself gave up. These words are fixed, so they can be stored.
+        reason: Option<&'static str>,
+        /// Its last error message. It is for the terminal, and is not stored.
+        message: String,
+    },
+    /// The output is something else, or it exceeds a bound.
+    #[error("it did not send a usable capture")]
+    NoCapture,
+    /// patrolint found another configuration there.
+    #[error("patrolint read the configuration of another member or cluster there")]
+    OtherMember,
+}
+
+impl Picture {
+    /// The members that the DCS, the REST API or the history of the keys name, with their hosts.
+    pub fn remote_members(&self) -> Vec<RemoteMember> {
+        let mut members: BTreeMap<String, RemoteMember> = BTreeMap::new();
+        for folder in self.cluster_folders() {
+            let mut add = |name: &str, host: Option<String>, is_former| {
+                let member = RemoteMember { name: name.to_owned(), host, is_former, folder: folder.clone() };
+                members.entry(name.to_owned()).or_insert(member);
+            };
+            for (path, key) in entries(&self.json(&folder, "dcs/keys.json")["keys"]) {
+                if let Some((_, name)) = path.rsplit_once("/members/") {
+                    add(name, host_in_key(&key["value"]), false);
+                }
+            }
+            for (name, node) in entries(&self.json(&folder, MANIFEST)["nodes"]) {
+                add(name, host_in_url(&node["rest"]), false);
+            }
+            for (key, versions) in entries(&self.json(&folder, KEY_HISTORY)["versions"]) {
+                if let Some(name) = key.strip_prefix("members/") {
+                    add(name, host_in_key(&versions[0]["value"]), true);
+                }
+            }
+        }
+        members.into_values().collect()
+    }
+
+    /// Whether the DCS was read, and has a leader key.
+    pub fn has_leader_key(&self) -> bool {
+        self.cluster_folders().into_iter().any(|folder| {
+            let mut paths =
+                Vec::from_iter(entries(&self.json(&folder, "dcs/keys.json")["keys"]).map(|(path, _)| path.clone()));
+            paths.retain(|path| !path.ends_with("/optime/leader"));
+            paths.iter().any(|path| path.ends_with("/leader"))
+        })
+    }
+
+    /// Runs `command`, which prints a capture, for each member. Their configurations and probes are merged. Returns the logs of each
+    /// member, cut to `max_log_bytes`.
+    pub fn visit(
+        &mut self,
+        ssh: &Ssh,
+        command: &str,
+        members: &[RemoteMember],
+        max_log_bytes: usize,
+    ) -> Vec<Result<MemberLogs, RemoteError>> {
+        let mut results = Vec::new();
+        for some in members[..members.len().min(MAX_MEMBERS)].chunks(AT_ONCE) {
+            let archives: Vec<_> = thread::scope(|scope| {
+                let runs: Vec<_> = some.iter().map(|member| scope.spawn(|| fetch(ssh, command, member))).collect();
+                runs.into_iter().map(|run| run.join().unwrap_or(Err(RemoteError::NoCapture))).collect()
+            });
+            for (member, archive) in some.iter().zip(archives) {
+                let logs = archive.and_then(|archive| self.merge(member, &archive));
+                results.push(logs.map(|logs| logs.within(max_log_bytes)));
+            }
+        }
+        results.resize_with(members.len(), || Err(RemoteError::TooMany));
+        results
+    }
+
+    /// Notes that a member's host gave nothing, which is a gap for every command.
+    pub fn add_unread_host(&mut self, member: &RemoteMember, error: &RemoteError) {
+        let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
+        let probe = Probe::of_unread(&format!("the host of {}", member.name), &error.to_string());
+        // A run that finds a failure visits the hosts again, for their logs.
+        self.files.retain(|known| known.name != name);
+        self.files.push(RawFile { name, bytes: probe.to_lines().into_bytes(), ..RawFile::default() });
+    }
+
+    /// Takes the known kinds of files from a member's capture. Their names are made here.
+    fn merge(&mut self, member: &RemoteMember, archive: &[u8]) -> Result<MemberLogs, RemoteError> {
+        let files = archive::files("", archive, MAX_UNPACKED_BYTES);
+        let files =
+            files.filter(|files| files.iter().all(|file| file.unread.is_none())).ok_or(RemoteError::NoCapture)?;
+        let own = file_name(&member.name);
+        let sources =
+            files.iter().filter(|file| file.name.ends_with(SOURCES) && file.bytes.len() <= MAX_FILE_BYTES / 4);
+        let mut sources = sources.filter_map(|file| capture_additions::read(LOG_SOURCES_MARK, &file.bytes));
+        let sources: LogSources = sources.next().ok_or(RemoteError::NoCapture)?;
+        let scope = member.folder.rsplit_once('.').map_or(member.folder.as_str(), |(scope, _)| scope);
+        let is_of_cluster = |folder: &str| folder == member.folder || folder == scope;
+        let is_manifest = |file: &RawFile| matches!(parts(file)[..], [folder, MANIFEST] if is_of_cluster(folder));
+        if sources.member.as_ref() != Some(&member.name) || !files.iter().any(is_manifest) {
+            return Err(RemoteError::OtherMember);
+        }
+        let (mut logs, mut others) = (MemberLogs { sources, files: Vec::new() }, 0);
+        for file in &files {
+            let Ok(text) = str::from_utf8(&file.bytes) else { continue };
+            let path = match parts(file)[..] {
+                ["logs", folder, name] if folder == own && name.contains(".log") && ssh::is_plain_name(name) => {
+                    if logs.files.len() < MAX_LOGS {
+                        logs.files.push((name.to_owned(), text.to_owned()));
+                    }
+                    continue;
+                }
+                _ if MAX_FILE_BYTES < text.len() || others == MAX_OTHER_FILES => continue,
+                [_, "config", folder, "patroni.yml"] if folder == own => format!("config/{own}/patroni.yml"),
+                [folder, kind, name] if is_of_cluster(folder) && name.ends_with(".jsonl") => {
+                    let Some(path) = self.path_of_probe(member, kind, name, text) else { continue };
+                    path
+                }
+                _ => continue,
+            };
+            let name = format!("{}/{path}", member.folder);
+            let mut bytes = file.bytes.clone();
+            if path.starts_with("sql/") {
+                bytes = self.with_local_logins(&name, text).map_or(bytes, String::into_bytes);
+                // The session that failed from here has been made there.
+                self.failures.retain(|failure| !failure.starts_with(&format!("{}, PostgreSQL: ", member.name)));
+            }
+            self.files.retain(|known| known.name != name);
+            self.files.push(RawFile { name, bytes, ..RawFile::default() });
+            others += 1;
+        }
+        Ok(logs)
+    }
+
+    fn probes_in(&self, name: &str) -> Option<Vec<Probe>> {
+        let file = self.files.iter().find(|file| file.name == name)?;
+        Probe::read_all(str::from_utf8(&file.bytes).ok()?).ok()
+    }
+
+    /// A remote SQL probe with the logins that were tried from here. A member's login to itself crosses no firewall.
+    fn with_local_logins(&self, name: &str, remote: &str) -> Option<String> {
+        let logins = self.probes_in(name)?.pop()?.sections.remove("logins")?;
+        logins.get("replication")?;
+        let mut probe = Probe::read_all(remote).ok()?.pop()?;
+        // Only its own login shows that the member's configuration has wrong credentials.
+        let is_refused = |role| matches!(probe.field("logins", role)["result"].as_str(), Some("password" | "role"));
+        if is_refused("replication") || is_refused("rewind") {
+            return None;
+        }
+        probe.sections.insert("logins".to_owned(), logins);
+        Some(probe.to_lines())
+    }
+
+    /// Where a remote probe goes in the folder of its cluster; `None`: it is not taken.
+    fn path_of_probe(&self, member: &RemoteMember, kind: &str, name: &str, text: &str) -> Option<String> {
+        let (own, probes) = (file_name(&member.name), Probe::read_all(text).ok().filter(|all| !all.is_empty())?);
+        // A host speaks only for its own member.
+        let is_own = |layer| probes.iter().all(|it| it.layer == layer && it.member.as_ref() == Some(&member.name));
+        let path = format!("{kind}/{own}.jsonl");
+        match kind {
+            "host" if is_own(ProbeLayer::Host) => Some(path),
+            "sql" if is_own(ProbeLayer::Sql) => {
+                let local = self.probes_in(&format!("{}/{path}", member.folder));
+                let has_answers = |probe: &Probe| probe.sections.contains_key("server");
+                (probes.iter().any(has_answers) && !local.iter().flatten().any(has_answers)).then_some(path)
+            }
+            "tools" if probes.iter().all(|probe| probe.layer == ProbeLayer::Tool) => {
+                let is_known = self.files.iter().any(|file| file.bytes == text.as_bytes());
+                (!is_known).then(|| format!("tools/{own}-{}.jsonl", file_name(name.trim_end_matches(".jsonl"))))
+            }
+            _ => None,
+        }
+    }
+}
+
+/// The archive that the command prints on a member's host.
+fn fetch(ssh: &Ssh, command: &str, member: &RemoteMember) -> Result<Vec<u8>, RemoteError> {
+    const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+    if command.contains(MEMBER_PLACEHOLDER) && !ssh::is_plain_name(&member.name) {
+        return Err(RemoteError::UnsafeName);
+    }
+    let host = member.host.as_deref().ok_or(RemoteError::NoHost)?;
+    let (mut output, termination) = ssh.run(host, &command.replace(MEMBER_PLACEHOLDER, &member.name))?;
+    match termination.code {
+        // With 3, the capture is written and lists what it lacks.
+        Some(0 | 3) => {}
+        Some(code) => {
+            let reason = if code == 255 { reason_in(&termination.errors) } else { None };
+            return Err(RemoteError::Failed { code, reason, message: last_error(&termination) });
+        }
+        None => return Err(SshError::TimedOut(ssh.limit).into()),
+    }
+    // The start-up files of the remote shell can print a greeting first.
+    let start = memchr::memmem::find(&output, &ZSTD).ok_or(RemoteError::NoCapture)?;
+    output.drain(..start);
+    Ok(output)
+}
+
+fn last_error(termination: &Termination) -> String {
+    const MAX_BYTES: usize = 300;
+    let lines = || termination.errors.lines().rev().map(str::trim).filter(|line| !line.is_empty());
+    let line = lines().find_map(|line| line.strip_prefix("error: ")).or_else(|| lines().next()).unwrap_or_default();
+    prose::mask(&line[..line.floor_char_boundary(MAX_BYTES)])
+}
+
+/// The parts of a file's path in its archive.
+fn parts(file: &RawFile) -> Vec<&str> {
+    file.name.split('/').skip(1).collect()
+}
+
+fn entries(object: &Value) -> impl Iterator<Item = (&String, &Value)> {
+    object.as_object().into_iter().flatten()
+}
+
+/// The host in the value of a member's key.
+fn host_in_key(value: &Value) -> Option<String> {
+    let key: Value = serde_json::from_str(value.as_str()?).ok()?;
+    host_in_url(&key["conn_url"]).or_else(|| host_in_url(&key["api_url"]))
+}
+
+fn host_in_url(url: &Value) -> Option<String> {
+    let host = Url::parse(url.as_str()?).ok()?.host_str()?.trim_matches(['[', ']']).to_owned();
+    // What does not look like an address has been replaced by a mark.
+    (!host.contains("redacted-")).then_some(host)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::capture::bundle;
+
+    fn merged(files: &[(&str, &str)]) -> Result<(Vec<String>, Vec<String>), RemoteError> {
+        let file = |(name, text): &(&str, &str)| RawFile {
+            name: (*name).to_owned(),
+            bytes: text.as_bytes().to_vec(),
+            ..RawFile::default()
+        };
+        let mut archive = Vec::new();
+        bundle::write(files.iter().map(file).collect(), 0, &mut archive).expect("memory takes it");
+        let member = RemoteMember { name: "pg2".to_owned(), host: None, is_former: false, folder: "demo".to_owned() };
+        let mut picture = Picture::default();
+        let logs = picture.merge(&member, &archive)?;
+        Ok((picture.files.into_iter().map(|it| it.name).collect(), logs.files.into_iter().map(|it| it.0).collect()))
+    }
+
+    #[test]
+    fn a_login_that_failed_from_here_outlives_the_remote_session() {
+        let lines = |result: &str| {
+            let mut probe = Probe { member: Some("pg2".to_owned()), ..Probe::new(ProbeLayer::Sql) };
+            probe.add("logins", serde_json::json!({"replication": {"user": "replicator", "result": result}}));
+            probe.to_lines()
+        };
+        let mut picture = Picture::default();
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("ok")), None);
+        picture.files.push(RawFile {
+            name: "pg2.jsonl".to_owned(),
+            bytes: lines("other").into(),
+            ..RawFile::default()
+        });
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("ok")), Some(lines("other")));
+        assert_eq!(picture.with_local_logins("pg2.jsonl", &lines("password")), None);
+    }
+
+    #[test]
+    fn a_host_adds_only_the_files_of_its_own_member() {
+        let sources = r#"{"patrolint_log_sources":1,"member":"pg2","since":"","missing":[],"sources":[]}"#;
+        let probe = |member: &str| {
+            format!(r#"{{"patrolint_probe":1,"layer":"host","member":"{member}","section":"system","value":{{}}}}"#)
+        };
+        let (own, other) = (probe("pg2"), probe("pg1"));
+        let files = [
+            ("demo/capture.json", "{}"),
+            ("demo/config/pg1/patroni.yml", "name: pg1"),
+            ("demo/config/pg2/patroni.yml", "name: pg2"),
+            ("demo/dcs/keys.json", "{}"),
+            ("demo/host/pg1.jsonl", &other),
+            ("demo/host/pg2.jsonl", &own),
+            ("logs/pg1/patroni.log", "a"),
+            ("logs/pg2/below/patroni.log", "a"),
+            ("logs/pg2/patroni.log", "a"),
+            ("logs/pg2/sources.json", sources),
+        ];
+        let (names, logs) = merged(&files).expect("it is a capture");
+        assert_eq!(names, ["demo/config/pg2/patroni.yml", "demo/host/pg2.jsonl"]);
+        assert_eq!(logs, ["patroni.log"]);
+        assert_eq!(merged(&files[1..]), Err(RemoteError::OtherMember));
+        assert_eq!(merged(&files[..1]), Err(RemoteError::NoCapture));
+    }
+}

@@ -1,0 +1,135 @@
+//! What differs between two checkouts beside Patroni's settings: the set of nodes, an operator's instances, versions, `pg_hba.conf` and other services.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use patrolint_decision::change::observed::StateChange;
+use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::checkout::{ClusterName, EVERY_NODE, node_name, resources};
+use patrolint_evidence::snapshot::overlay::Overlaid;
+use patrolint_evidence::snapshot::pins::Pinned;
+use patrolint_lint::findings::comparison::unparsed_files;
+use patrolint_repositories::services::{ListedSetting, SettingValue};
+
+/// What changes and is no setting of Patroni.
+pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
+    let newer = &after.snapshot;
+    // Nodes and services would seem to come or go with a file that does not parse.
+    if !unparsed_files(before, newer).is_empty() || !unparsed_files(newer, before).is_empty() {
+        return Vec::new();
+    }
+    let mut found = changed_nodes(before, after);
+    for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
+        let Some(index) = replaced else { continue };
+        found.extend(changed_versions(
+            &ClusterName::of_node(newer, node),
+            before.configurations[*index].pinned,
+            node.pinned,
+        ));
+    }
+    for (old, new) in resources(before, newer) {
+        let (Some(old), name) = (old, ClusterName::of_resource(new)) else { continue };
+        let [count, new_count] =
+            [old, new.0].map(|it| Some(it.managed.as_ref()?.instances.as_ref()?.count?.to_string()));
+        found.extend(change(&name, "instances", count, new_count));
+        found.extend(changed_versions(&name, old.pinned, new.0.pinned));
+    }
+    found.extend(changed_access(before, newer));
+    found.extend(changed_services(before, newer));
+    found.sort_by(|one, other| one.place.cmp(&other.place));
+    let mut seen = BTreeSet::new();
+    found.retain(|it| seen.insert((it.place.clone(), it.key.clone(), it.before.clone(), it.after.clone())));
+    found
+}
+
+fn change(place: &impl ToString, key: &str, before: Option<String>, after: Option<String>) -> Option<StateChange> {
+    (before != after).then(|| StateChange { place: place.to_string(), key: key.to_owned(), before, after })
+}
+
+fn changed_versions(cluster: &ClusterName, old: Pinned, new: Pinned) -> impl Iterator<Item = StateChange> + use<> {
+    let [patroni, new_patroni] = [old, new].map(|it| it.patroni.map(|version| version.to_string()));
+    let [postgres, new_postgres] = [old, new].map(|it| it.postgres.map(|version| version.to_string()));
+    let of_postgres = change(cluster, "version of PostgreSQL", postgres, new_postgres);
+    change(cluster, "version of Patroni", patroni, new_patroni).into_iter().chain(of_postgres)
+}
+
+/// The nodes and the resources that only one checkout has.
+fn changed_nodes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
+    let newer = &after.snapshot;
+    let mut nodes: BTreeMap<ClusterName, [BTreeSet<String>; 2]> = BTreeMap::new();
+    for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
+        let sides = nodes.entry(ClusterName::of_node(newer, node)).or_default();
+        // A new name is a change of a setting.
+        sides[usize::from(replaced.is_none())..].iter_mut().for_each(|side| _ = side.insert(node_name(newer, node)));
+    }
+    let replaced = BTreeSet::from_iter(after.replaces.iter().flatten());
+    for (_, node) in before.configurations.iter().enumerate().filter(|(index, _)| !replaced.contains(index)) {
+        nodes.entry(ClusterName::of_node(before, node)).or_default()[0].insert(node_name(before, node));
+    }
+    for (side, unpaired) in [resources(newer, before), resources(before, newer)].into_iter().enumerate() {
+        for (_, resource) in unpaired.into_iter().filter(|(other, _)| other.is_none()) {
+            nodes.entry(ClusterName::of_resource(resource)).or_default()[side].insert(EVERY_NODE.to_owned());
+        }
+    }
+    let changed = nodes.into_iter().filter_map(|(cluster, sides)| {
+        let [old, new] = sides.map(|names| (!names.is_empty()).then(|| Vec::from_iter(names).join(", ")));
+        change(&cluster, "nodes", old, new)
+    });
+    changed.collect()
+}
+
+/// The lines that the files `pg_hba.conf` and `pg_ident.conf` gain or lose, on any host.
+fn changed_access(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
+    let mut files: BTreeMap<&str, [BTreeSet<String>; 2]> = BTreeMap::new();
+    for (side, snapshot) in [before, after].into_iter().enumerate() {
+        for file in &snapshot.access_files {
+            let text = &snapshot.sources.get(file.source).text;
+            let mut start = 0;
+            for line in text.split_inclusive('\n') {
+                let unknown = snapshot.sources.unknown_value(file.source, start..start + line.len());
+                start += line.len();
+                let line = unknown.as_ref().map_or(line, |value| &value.shown);
+                let words = Vec::from_iter(line.split_whitespace().take_while(|word| !word.starts_with('#')));
+                files.entry(snapshot.file_of(file.source)).or_default()[side]
+                    .extend((!words.is_empty()).then(|| words.join(" ")));
+            }
+        }
+    }
+    let mut found = Vec::new();
+    for (file, [old, new]) in files {
+        let key = "line (needs a reload)";
+        found.extend(old.difference(&new).filter_map(|line| change(&file, key, Some(line.clone()), None)));
+        found.extend(new.difference(&old).filter_map(|line| change(&file, key, None, Some(line.clone()))));
+    }
+    found
+}
+
+/// The settings of etcd, the proxies and the containers. A service that only one checkout has is one change.
+fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
+    type Settings = BTreeMap<String, Option<SettingValue>>;
+    let mut services: BTreeMap<_, [Settings; 2]> = BTreeMap::new();
+    for (side, snapshot) in [before, after].into_iter().enumerate() {
+        for ListedSetting { site, host, service, key, value } in snapshot.services.settings() {
+            let [site, host] = [&site, &host].map(|name| snapshot.checkout.relative(name).to_owned());
+            services.entry((site, service.name(), host)).or_default()[side].insert(key, value);
+        }
+    }
+    let mut hosts: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    for ((site, program, host), sides @ [old, new]) in &services {
+        let mut add = |key: &str, values| hosts.entry((site, program, key.to_owned(), values)).or_default().push(host);
+        if old.is_empty() || new.is_empty() {
+            add("its settings", sides.each_ref().map(|side| Some(if side.is_empty() { "not found" } else { "found" })));
+            continue;
+        }
+        for key in
+            BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter(|key| old.get(*key) != new.get(*key))
+        {
+            add(key, sides.each_ref().map(|side| Some(side.get(key)?.as_ref().map_or("unknown", SettingValue::shown))));
+        }
+    }
+    let changes = hosts.into_iter().map(|((site, program, key, values), hosts)| {
+        let [before, after] = values.map(|value: Option<&str>| value.map(str::to_owned));
+        let site = if site.is_empty() { String::new() } else { format!(" in {site}") };
+        StateChange { place: format!("{program} on {}{site}", hosts.join(", ")), key, before, after }
+    });
+    changes.collect()
+}

@@ -1,0 +1,177 @@
+//! The way from a request for a restore or a major upgrade to its plan.
+
+use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::namespace;
+use patrolint_evidence::premises::Premise;
+use patrolint_evidence::procedure_facts::{last_leader, postgres_versions};
+use patrolint_evidence::snapshot::ClusterSnapshot;
+use patrolint_evidence::snapshot::node::Given;
+use patrolint_lint::analysis::{Analysis, AnalysisError};
+use patrolint_lint::check;
+use patrolint_lint::pages::registry::Rule;
+use patrolint_model::problem::Problem;
+use patrolint_model::severity::Severity;
+use patrolint_model::syntax::python;
+use patrolint_model::unknown::{Unknown, UnknownKind};
+
+use crate::plan;
+use crate::plan::goal::Goal;
+use crate::plan::obstacle::obstacle;
+use crate::plan::step::{FindingHarm, Obstacle};
+use crate::plan::{Plan, Progress};
+use crate::planner::{plan_maintenance, report_on};
+use crate::rebuild::Rebuild;
+use crate::rebuild::checks::{ConcernWeight, RebuildChecks, RebuildClaim, RebuildContext};
+use crate::rebuild::facts::RebuildFacts;
+use crate::rebuild::request::{RestoreRequest, UpgradeRequest};
+
+type Checked = Result<(Rebuild, RebuildChecks), Obstacle>;
+
+/// The oldest major of PostgreSQL that a member runs.
+pub(crate) fn running_major(analysis: &Analysis) -> Result<Option<u8>, AnalysisError> {
+    Ok(postgres_versions(&analysis.snapshot, analysis.cluster()?, analysis.given)
+        .into_values()
+        .map(|it| it.major())
+        .min())
+}
+
+pub(crate) fn plan_restore(
+    analysis: &Analysis,
+    request: &RestoreRequest,
+) -> Result<plan::report::Report, AnalysisError> {
+    let (cluster, findings) = (analysis.cluster()?, analysis.check());
+    let mut named = Vec::from_iter(request.members.iter().chain(&request.leader));
+    let shown = last_leader(cluster).map(str::to_owned);
+    named.extend(&shown);
+    let context = rebuild_context(analysis, &findings.findings, &named, &request.lost)?;
+    let known = || context.facts.layouts.keys().cloned();
+    if let Some(name) = request.candidate.iter().find(|name| !known().any(|it| it == **name)) {
+        return Err(AnalysisError::unknown("member", name, known()));
+    }
+    let checked = match shown.as_ref().zip(request.leader.as_ref()) {
+        Some((shown, named)) if shown != named => Err(Obstacle::OtherLeader(shown.clone())),
+        _ => context.restore(request).ok_or(Obstacle::UnknownLeader),
+    };
+    // A restore is often the answer to a failure, so silent members are no gap. A host that ssh could not read is one.
+    let mut coverage = Coverage::of(&analysis.snapshot, &[]);
+    let is_lost = |gap: &Unknown| request.lost.iter().any(|name| gap.subject == format!("the host of {name}").into());
+    coverage.gaps.retain(|gap| !matches!(gap.kind, UnknownKind::NoAnswer | UnknownKind::Unexplained) && !is_lost(gap));
+    rebuild_report(analysis, Goal::Restore(request.clone()), checked, coverage)
+}
+
+pub(crate) fn plan_upgrade(
+    analysis: &Analysis,
+    request: &UpgradeRequest,
+) -> Result<plan::report::Report, AnalysisError> {
+    let (cluster, findings) = (analysis.cluster()?, analysis.check());
+    let context = rebuild_context(analysis, &findings.findings, &[], &request.lost)?;
+    let checked = match (running_major(analysis)?, cluster.leader()) {
+        (None, _) => Err(Obstacle::UnknownPostgres),
+        (Some(old), _) if request.version.major() == old => Err(Obstacle::SameMajor(old)),
+        (Some(old), _) if request.version.major() < old => Err(Obstacle::NoNewerMajor(old)),
+        (Some(old), Some(leader)) if !request.lost.iter().any(|it| it == leader) => {
+            let new_findings = new_findings(analysis, request, &findings.findings);
+            let (rebuild, mut checks) = context.upgrade(request, leader, old, &new_findings);
+            check_stop(analysis, &request.lost, &mut checks)?;
+            Ok((rebuild, checks))
+        }
+        _ => Err(Obstacle::Trouble),
+    };
+    let coverage = Coverage::of(&analysis.snapshot, &[Premise::NoIncident, Premise::Streams]);
+    rebuild_report(analysis, Goal::UpgradeMajor(request.clone()), checked, coverage)
+}
+
+/// The rest of a saved plan. Its checks cannot be repeated, because they need the cluster as it was.
+pub(crate) fn continue_rebuild(
+    analysis: &Analysis,
+    rebuild: &Rebuild,
+    progress: Progress,
+) -> Result<plan::report::Report, AnalysisError> {
+    let mut steps = rebuild.steps();
+    let done = if progress.differences.is_empty() { progress.done.min(steps.len()) } else { steps.len() };
+    let before = steps.drain(..done).next_back().map_or_else(|| rebuild.before(), |step| step.after);
+    let goal = Goal::Continue { actions: steps.iter().map(|step| step.action.clone()).collect(), is_rescue: false };
+    let plan = Plan { before, steps, rebuild: Some(rebuild.clone()), ..Plan::without_steps(goal, None) };
+    let coverage = Coverage::of(&analysis.snapshot, &[]).beside_failure();
+    Ok(plan::report::Report { progress: Some(progress), ..report_on(analysis, plan, coverage)? })
+}
+
+fn rebuild_context<'a>(
+    analysis: &'a Analysis,
+    findings: &'a [Problem],
+    named: &[&String],
+    lost: &'a [String],
+) -> Result<RebuildContext<'a>, AnalysisError> {
+    let counts = |it: &&Problem| Severity::Warning <= it.severity && !analysis.accepted.contains(&it.code);
+    Ok(RebuildContext {
+        facts: RebuildFacts::of(&analysis.snapshot, analysis.cluster()?, analysis.given, named),
+        given: analysis.given,
+        findings: findings.iter().filter(counts).collect(),
+        accepted: &analysis.accepted,
+        lost,
+    })
+}
+
+/// What the rules find in the configuration only with the new version.
+fn new_findings(analysis: &Analysis, request: &UpgradeRequest, present: &[Problem]) -> Vec<Problem> {
+    let given = Given { postgres: Some(request.version), ..analysis.given };
+    let mut findings = check::judged(&analysis.snapshot, analysis.registry(), given, &analysis.settings).findings;
+    findings.retain(|it| {
+        let is_known = present.iter().any(|known| known.code == it.code && known.span() == it.span());
+        let is_of_server = analysis.registry().find(&it.code).is_some_and(Rule::reads_probes);
+        Severity::Warning <= it.severity && !is_known && !is_of_server && !analysis.accepted.contains(&it.code)
+    });
+    findings
+}
+
+/// An upgrade begins as a stop of the whole cluster does, and it needs every member.
+fn check_stop(analysis: &Analysis, lost: &[String], checks: &mut RebuildChecks) -> Result<(), AnalysisError> {
+    let stop = plan_maintenance(analysis, &Goal::StopCluster)?.plan;
+    match &stop.obstacle {
+        // The checks have the findings on each member already.
+        Some(Obstacle::Finding { harm, .. }) if *harm != FindingHarm::Broken => {}
+        Some(Obstacle::Kubernetes) | None => {}
+        Some(found) => {
+            let objection = obstacle(found, &stop.goal);
+            let message = [objection.cause].into_iter().chain(objection.details).collect::<Vec<_>>().join(". ");
+            checks.block(RebuildClaim::Members, message, objection.remedy);
+        }
+    }
+    for name in stop.left_out.iter().filter(|name| !lost.contains(name)) {
+        let help = format!("start it, or leave it out with --lost {name}");
+        checks.block(RebuildClaim::Members, format!("{name} is down"), help);
+    }
+    Ok(())
+}
+
+fn rebuild_report(
+    analysis: &Analysis,
+    goal: Goal,
+    checked: Checked,
+    coverage: Coverage,
+) -> Result<plan::report::Report, AnalysisError> {
+    let cluster = analysis.cluster()?;
+    let (rebuild, checks) = match unsuitable(analysis, cluster).map_or(checked, Err) {
+        Ok(checked) => checked,
+        Err(obstacle) => return report_on(analysis, Plan::without_steps(goal, Some(obstacle)), coverage),
+    };
+    let plan = match checks.of_weight(ConcernWeight::Blocker).count() {
+        0 => Plan::of_rebuild(goal, rebuild, cluster.operator().is_some()),
+        count => Plan::without_steps(goal, Some(Obstacle::Blockers(count))),
+    };
+    Ok(plan::report::Report { checks, ..report_on(analysis, plan, coverage)? })
+}
+
+/// Why neither plan fits this kind of cluster.
+fn unsuitable(analysis: &Analysis, cluster: &ClusterSnapshot) -> Option<Obstacle> {
+    let source = cluster.key_json("config").and_then(|config| config.get("standby_cluster"));
+    let has_pods = namespace::of_pods(&analysis.snapshot, cluster).is_some();
+    let refusals = [
+        (cluster.group.is_some(), Obstacle::Citus),
+        (source.is_some_and(|it| python::truthy(&it.value)), Obstacle::FollowsSource),
+        (has_pods && cluster.operator().is_none(), Obstacle::Kubernetes),
+        (cluster.is_read_through_members, Obstacle::DcsInMembers),
+        (cluster.dcs_unreachable.is_some(), Obstacle::FailingDcs),
+    ];
+    refusals.into_iter().find(|(applies, _)| *applies).map(|(_, obstacle)| obstacle)
+}

@@ -1,9 +1,0 @@
-//! Brings the times of all logs onto one clock.
-//!
-//! `reading` follows the clocks of each file. `dates` completes what the files leave out, `zones` finds the offsets that they do not state,
-//! and `skew` corrects the members whose clocks contradict the changes of the leader.
-
-pub(super) mod dates;
-pub(crate) mod reading;
-pub(super) mod skew;
-pub(super) mod zones;
