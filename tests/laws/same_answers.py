@@ -26,7 +26,7 @@ ROOT = Path(__file__).resolve().parents[2]
 ON_ANY_INPUT = ["check", "report", "status", "diagnose"]
 ON_CLUSTERS = [
     *ON_ANY_INPUT, "status -v", "quorum", "show cluster", "show config", "predict switchover", "predict crash", "predict dcs-outage",
-    "predict crash --trace", "predict switchover --all-versions", "plan switchover", "plan reboot", "plan recover", "plan stop",
+    "predict crash --trace", "predict switchover --patroni-version all", "plan switchover", "plan reboot", "plan recover", "plan stop",
     "plan start", "plan reinit pg2", "plan move-dcs consul", "plan change-password replication", "plan renew-certificates",
     "plan upgrade --to 5.0.0", "diff --set ttl=60",
 ]
@@ -142,6 +142,9 @@ def on_field_cases(program: Path, cases: Path, scratch: Path) -> Iterator[Invoca
 def compare(programs: list[Path], invocation: Invocation) -> tuple[bool, bool]:
     """Prints the first differences. Returns whether there are any, and whether the first program refuses the input."""
     old, new = (invocation.answer(program) for program in programs)
+    if old != new:
+        # A failure in the format for Prometheus has the present time, which may have moved on to the next second.
+        old = invocation.answer(programs[0])
     if old != new:
         lines = list(difflib.unified_diff(old, new, n=1, lineterm=""))[2:14]
         print("\n  ".join([str(invocation), *(line[:200] for line in lines)]), flush=True)
