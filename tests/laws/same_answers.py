@@ -16,12 +16,14 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
+TIME_METRIC = "patrolint_timestamp_seconds"
 
 ON_ANY_INPUT = ["check", "report", "status", "diagnose"]
 ON_CLUSTERS = [
@@ -81,6 +83,7 @@ class Invocation:
 
     def answer(self, program: Path) -> list[str]:
         """All that a user gets from this program, as lines."""
+        started = int(time.time())
         with self.stdin.open("rb") as stdin:
             # Messages name the program, so both are started under one name.
             run = subprocess.run(
@@ -88,6 +91,9 @@ class Invocation:
                 executable=program, cwd=self.folder, env=self.environment, stdin=stdin, capture_output=True, check=False,
             )
         output, errors = (text.decode(errors="backslashreplace").split("\n") for text in (run.stdout, run.stderr))
+        # In the format for Prometheus, a failure has the time of the run.
+        now = tuple(f" {second}" for second in range(started, int(time.time()) + 2))
+        output = [line.rpartition(" ")[0] if line.startswith(TIME_METRIC) and line.endswith(now) else line for line in output]
         return [f"exit code {run.returncode}", *output, "standard error:", *errors]
 
 
@@ -142,9 +148,6 @@ def on_field_cases(program: Path, cases: Path, scratch: Path) -> Iterator[Invoca
 def compare(programs: list[Path], invocation: Invocation) -> tuple[bool, bool]:
     """Prints the first differences. Returns whether there are any, and whether the first program refuses the input."""
     old, new = (invocation.answer(program) for program in programs)
-    if old != new:
-        # A failure in the format for Prometheus has the present time, which may have moved on to the next second.
-        old = invocation.answer(programs[0])
     if old != new:
         lines = list(difflib.unified_diff(old, new, n=1, lineterm=""))[2:14]
         print("\n  ".join([str(invocation), *(line[:200] for line in lines)]), flush=True)

@@ -41,7 +41,7 @@ const DENYING: [&str; 11] = [
 const READING: [&str; 2] = ["crates/formats/src/input/mod.rs", "crates/repositories/src/render/programs.rs"];
 
 /// Crates that are functions of their arguments.
-const PURE: [&str; 6] = ["decision", "answer", "lint", "incidents", "plans", "output"];
+const PURE: [&str; 5] = ["decision", "lint", "incidents", "plans", "output"];
 
 /// Parts of `std` that reach out of the process.
 const IMPURE: [&str; 5] = ["fs", "net", "env", "process", "thread"];

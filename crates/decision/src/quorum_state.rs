@@ -7,7 +7,7 @@
 //! [`patrolint_model::behaviour::Behaviour::QuorumCommit`] is the caller's business: releases without it have no
 //! such states. Neither is the minimum that `synchronous_mode_strict` adds to `synchronous_standby_names` here; `Ha` adds
 //! it while writing. Releases with [`Behaviour::StrictModeKeepsStandbys`] do not run the resolver at all while the mode is
-//! strict and no standby is active: see [`crate::sync_strict`].
+//! strict and no standby is active: see `crate::sync_strict`.
 //!
 //! Source: patroni/quorum.py, 4.0.0 to 5.0.0.
 
@@ -104,7 +104,7 @@ pub struct Settlement {
     /// The state after the last one.
     pub end: QuorumState,
     /// Whether nothing is left to do. If not, either the last run failed, and so would each after it, or there were
-    /// [`MAXIMUM_RUNS`].
+    /// `MAXIMUM_RUNS`.
     pub is_settled: bool,
 }
 

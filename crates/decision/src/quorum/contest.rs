@@ -1,7 +1,7 @@
 //! The race for the leader lock after any set of members is lost, by bit masks.
 //!
 //! What each member means to each racing node is evaluated once, by the functions that the race itself is made of
-//! ([`enter`], [`Comparison::meaning`]); a set of lost members then only decides who still answers. `tests/decisions/quorum.rs`
+//! (`enter`, `Comparison::meaning`); a set of lost members then only decides who still answers. `tests/decisions/quorum.rs`
 //! compares this with the whole race, loss by loss.
 
 use patrolint_evidence::world::World;
@@ -15,7 +15,7 @@ use crate::race::{Asked, Comparison, Entry, Meaning, Requirement};
 use crate::step::{Step, restore_shown_lag};
 use crate::view::View;
 
-/// A set of nodes: bit `i` is the node `i` of [`Contest::names`].
+/// A set of nodes: bit `i` is the node `i` of `Contest::names`.
 pub type Nodes = u64;
 
 /// The most nodes that fit into a set.

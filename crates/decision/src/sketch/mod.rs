@@ -2,7 +2,7 @@
 //!
 //! A [`ClusterSketch`] has only what decides that. `files` makes one of a repository, and a ticket can describe one. The result is an
 //! ordinary [`ClusterSnapshot`] of a healthy cluster at rest, on which any rule or decision can run. Its values have the places of the
-//! settings that they come from. Absent: any formula for `/sync`, which [`settle`] computes as for a running cluster.
+//! settings that they come from. Absent: any formula for `/sync`, which `settle` computes as for a running cluster.
 
 pub mod files;
 

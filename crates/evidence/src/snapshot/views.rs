@@ -2,7 +2,7 @@
 //! that it was made from. Nothing behind this file uses views.
 //!
 //! Source: patroni/utils.py, `cluster_as_json`, 2.0.0 to 5.0.0. Releases before 4.1.0 show how far a member is behind the leader, and no
-//! position: then only differences of positions mean anything, and [`Shown::positions_are_relative`] is set.
+//! position: then only differences of positions mean anything, and `Shown::positions_are_relative` is set.
 
 mod patronictl;
 

@@ -1,6 +1,6 @@
 //! What a file is, and what it holds: by its content first, by its own name second, never by the path above it.
 //!
-//! Bytes in; documents by form out. Each form has a file here and a row in [`FORMS`]. Absent: what the facts mean, and which
+//! Bytes in; documents by form out. Each form has a file here and a row in `FORMS`. Absent: what the facts mean, and which
 //! of them count. The names of Patroni's settings are handed in as a [`Vocabulary`].
 
 mod access;

@@ -33,7 +33,7 @@ pub enum Unread {
     Skipped(String),
     /// The user's settings leave it out.
     Deselected(String),
-    /// The user named it, and it reaches this one of the [`bounds`].
+    /// The user named it, and it reaches this one of the [`bounds`](patrolint_model::bounds).
     Exceeds(String),
     /// The operating system refused, for this reason.
     Failed(String),

@@ -240,7 +240,7 @@ impl Selector {
     }
 }
 
-/// A loaded input, with what its answers share. [`patrolint::api::Analysis`] is its public face, and documents the errors.
+/// A loaded input, with what its answers share. `patrolint::Analysis` is its public face, and documents the errors.
 pub struct Analysis {
     /// What was put together from the files.
     pub snapshot: Snapshot,

@@ -1,7 +1,7 @@
 //! Which servers get credentials: those that the configuration names, and those whose address such a server gave over a
 //! connection that proved which server it is. All others are queried without.
 //!
-//! There is no request without an [`Address`], and no way from a [`Hidden`] text to the wire but [`Address::secret`].
+//! There is no request without an [`Address`], and no way from a `Hidden` text to the wire but `Address::secret`.
 
 use std::fmt;
 

@@ -155,8 +155,8 @@ mod tests {
     #[test]
     fn no_format_keeps_a_value_of_the_application() {
         for format in ["log", "csv", "json"] {
-            let log =
-                std::fs::read_to_string(format!("fixtures/application-logs/postgresql.{format}")).expect("it exists");
+            let log = std::fs::read_to_string(format!("../../fixtures/application-logs/postgresql.{format}"))
+                .expect("it exists");
             let masked = without_application_text(&log);
             for value in ["77000", "1961-07", "quokka"] {
                 assert!(log.contains(value) && !masked.contains(value), "{value} in {masked}");

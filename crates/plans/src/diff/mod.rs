@@ -45,7 +45,7 @@ pub struct Report<'a> {
     pub cluster: ClusterChanges,
     /// Which findings appear and vanish.
     pub(crate) findings: Comparison,
-    /// What the change needs, whether or not that is safe now. [`Report::worded_steps`] has the steps to follow.
+    /// What the change needs, whether or not that is safe now. `Report::worded_steps` has the steps to follow.
     pub steps: Vec<Step>,
     /// Whether the change can be made, and its restarts.
     pub rollout: Rollout,

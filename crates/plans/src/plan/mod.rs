@@ -213,7 +213,7 @@ pub struct Recorded {
     pub start: Option<StartState>,
     /// See [`Goal::is_rescue`].
     pub(crate) is_rescue: bool,
-    /// See [`Plan::before`].
+    /// See `Plan::before`.
     pub before: Vec<Condition>,
     /// Each action, with all that holds after it.
     pub(crate) steps: Vec<(Action, Vec<Condition>)>,

@@ -1,7 +1,7 @@
 //! TLS as Patroni's clients have it: the authorities of the settings, and the own certificate for servers that may see it.
 //!
 //! Patroni uses OpenSSL, which accepts more certificates and keys than rustls. The modules here close the gaps that can be closed
-//! without verifying less, and [`explain`] names the others. They also refuse the chains that only rustls would accept.
+//! without verifying less, and `explain` names the others. They also refuse the chains that only rustls would accept.
 
 mod authorities;
 mod chain;
