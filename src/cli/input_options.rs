@@ -30,6 +30,7 @@ use patrolint_formats::input::files::Entries;
 use patrolint_formats::input::{RawFile, Unread, files};
 #[cfg(feature = "online")]
 use patrolint_incidents::loading;
+#[cfg(feature = "online")]
 use patrolint_lint::analysis::File;
 use patrolint_lint::analysis::{AnalysisError, Options, assume};
 use patrolint_lint::expression::joined;
