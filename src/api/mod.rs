@@ -1,4 +1,4 @@
-//! The Rust API. It copies answers into plain data, so that the layers below can change without breaking a program.
+//! The Rust API. It copies answers into plain data, so that the other crates can change without breaking a program.
 
 pub mod answers;
 pub mod report;

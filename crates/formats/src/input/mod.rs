@@ -1,4 +1,4 @@
-//! Reads bytes from files, archives and standard input. It knows no format.
+//! Reads bytes from files, archives, standard input and the output of other programs. It knows no format.
 
 #![allow(clippy::disallowed_methods, reason = "it is the part of this crate that reads the disk")]
 

@@ -69,7 +69,8 @@ pub struct Status {
     pub(crate) refuses_named_candidates: bool,
     /// Whether that is so with one of the releases that the leader can run.
     pub(crate) may_refuse_named_candidates: bool,
-    /// The earliest time that the backups can restore, in seconds since 1970.
+    /// The earliest time that the backups can restore, in seconds since 1970. The caller sets it, because
+    /// `patrolint_plans` works it out.
     pub restorable_since: Option<f64>,
     /// What a switchover rests on.
     pub claims: Claims,
