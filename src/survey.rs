@@ -4,7 +4,7 @@ use patrolint_answer::overview;
 use patrolint_decision::api::{Kind, Request};
 use patrolint_decision::prediction::{Question, Via};
 use patrolint_evidence::snapshot::Dcs;
-use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::diagnose::diagnose_logs;
 use patrolint_incidents::status::questions::status_of;
 use patrolint_incidents::{diagnosis, loading};
 use patrolint_lint::analysis::{Analysis, AnalysisError, File, Options};
@@ -43,8 +43,8 @@ impl Survey {
     /// Those of [`Analysis::of`](crate::Analysis::of), unless the files show an incident.
     pub fn of(files: Vec<File>, options: Options) -> Result<Self, AnalysisError> {
         let files = files.into_iter().map(|File(file)| file).collect();
-        let mut analysis = loading::load_with_logs(files, LogOptions::default(), &options, Default::default())?;
-        let diagnosis = take_diagnosis(&mut analysis, None, &[]);
+        let analysis = loading::load_with_logs(files, LogOptions::default(), &options, Default::default())?;
+        let (analysis, diagnosis) = diagnose_logs(analysis, None, &[]);
         Ok(Self::new(analysis, diagnosis))
     }
 

@@ -63,7 +63,7 @@ pub struct Gap {
 
 impl Coverage {
     pub(super) fn of(coverage: &coverage::Coverage) -> Self {
-        let gaps = coverage.gaps.iter().map(|gap| Gap { input: gap.subject.to_string(), reason: gap.reason.clone() });
+        let gaps = coverage.gaps().iter().map(|gap| Gap { input: gap.subject.to_string(), reason: gap.reason.clone() });
         Self { inputs_used: coverage.inputs_used, gaps: gaps.collect() }
     }
 }

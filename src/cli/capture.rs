@@ -64,7 +64,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             let _ = writeln!(io::stderr(), "{line}");
         }
     }
-    let exit = if picture.failures.is_empty() { Exit::Clean } else { Exit::Unjudged };
+    let exit = if picture.failures().next().is_none() { Exit::Clean } else { Exit::Unjudged };
     save(picture, &arguments.output)?;
     Ok(exit)
 }

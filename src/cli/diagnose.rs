@@ -11,7 +11,7 @@ use patrolint_answer::phrase::counted;
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_evidence::snapshot::node::Given;
 use patrolint_formats::input::{RawFile, Unread, files};
-use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::diagnose::diagnose_logs;
 use patrolint_incidents::loading;
 use patrolint_logs::message::masking::Redaction;
 use patrolint_logs::options::{LogOptions, TimeBound};
@@ -136,11 +136,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let options = crate::Options { scope: arguments.live.online.kubernetes.scope().or(options.scope), ..options };
     let (registry, pages) = (arguments.rules.registry()?, arguments.rules.causes()?);
     let facts = [arguments.set.facts.clone(), choice.facts()].concat();
-    let mut analysis = loading::load_with_logs(files, logs, &options, choice.budget())?
+    let analysis = loading::load_with_logs(files, logs, &options, choice.budget())?
         .with_rules(registry)
         .with_live_configuration(live_configuration, context)
         .assuming(&facts)?;
-    let mut diagnosis = take_diagnosis(&mut analysis, Some(&pages), &facts);
+    let (_, mut diagnosis) = diagnose_logs(analysis, Some(&pages), &facts);
     let count = diagnosis.diagnosis.incidents.len();
     if let Some(number) = arguments.incident.filter(|number| !(1..=count).contains(number)) {
         return Err(Failure::new(format!("there is no incident {number}"))

@@ -7,7 +7,8 @@ use std::path::Path;
 use ruzstd::decoding::StreamingDecoder;
 use serde_json::Value;
 
-use patrolint_formats::own_output::{OwnOutput, is_early_stub, recognise};
+use patrolint_formats::own_output::{OwnOutput, recognise};
+use patrolint_formats::stored::scripts::is_early_stub;
 use patrolint_plans::script::file::ScriptFile;
 
 use crate::cli::rule_template::is_unedited_page;

@@ -166,7 +166,7 @@ impl OnlineOptions {
     }
 
     fn with_warnings(picture: Picture) -> Picture {
-        for failure in &picture.failures {
+        for failure in picture.failures() {
             Failure::new(failure).warn();
         }
         picture

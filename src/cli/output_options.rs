@@ -16,7 +16,6 @@ use patrolint_answer::verdict::codes::{Exit, State};
 use patrolint_evidence::snapshot::Snapshot;
 use patrolint_formats::own_output::{MarkStyle, NO_REPORT, OwnOutput};
 use patrolint_output::frame::CoveredReport;
-use patrolint_output::json::write_json;
 use patrolint_output::quorum;
 use patrolint_output::report::Report;
 use patrolint_output::write::write_failure;
@@ -51,11 +50,11 @@ pub struct OutputOptions {
     #[arg(short, long = "output", value_name = "[FORMAT=]FILE", value_parser = DestinationParser)]
     outputs: Vec<Destination>,
 
-    /// Write this version of the JSON schema, or fail.
+    /// Fail unless the JSON has this version of its schema.
     ///
-    /// The commands check, diff and rules have versions 1 and 2. The others have version 1.
+    /// The commands check, diff, report and rules have version 2. The others have version 1.
     #[arg(long, hide = true, value_name = "NUMBER")]
-    schema_version: Option<u64>,
+    schema_version: Option<u32>,
 
     #[command(flatten)]
     color: ColorOption,
@@ -263,9 +262,6 @@ impl OutputOptions {
     ///
     /// The user's: there is no such format of this report, or several are to go to standard output.
     pub fn answer(&self, report: &CoveredReport<'_>, detail: Detail, verdict: Exit) -> Result<Answer, Failure> {
-        if let (Report::Status(_), Some(version @ (0 | 2..))) = (&report.report, self.schema_version) {
-            return Err(Failure::new(format!("the JSON of this command has no schema version {version}")));
-        }
         let written = self.each(|format, file, bytes| self.write(report, format, file, detail, bytes))?;
         let exit = match self.format() {
             Format::Nagios => Exit::of_state(report.assessment().state()),
@@ -312,7 +308,7 @@ impl OutputOptions {
         }
     }
 
-    /// Writes a report, and its JSON in the version that --schema-version asks for.
+    /// Writes a report in one format.
     fn write(
         &self,
         report: &CoveredReport<'_>,
@@ -324,11 +320,12 @@ impl OutputOptions {
         if format == Format::Concise && !matches!(report.report, Report::Findings(_)) {
             return Err(not_concise());
         }
-        if let (Some(version), Format::Json) = (self.schema_version, format) {
-            let mut json = report.json();
-            json.convert(version)?;
-            write_json(&json, bytes).expect("writing to memory does not fail");
-            return Ok(());
+        if let (Some(wanted), Format::Json) = (self.schema_version, format)
+            && wanted != report.schema_version()
+        {
+            return Err(Failure::new(format!("the JSON of this command has no schema version {wanted}")).with_help(
+                format!("its version is {}; the changelog says what has changed", report.schema_version()),
+            ));
         }
         report.write(format, self.color.look(file == Destination::STDOUT), detail, bytes)?;
         if let Some(style) = mark_style(&report.report, format)
@@ -651,5 +648,5 @@ fn essence(answer: &CoveredReport<'_>, verdict: Exit) -> String {
         | Report::Chapters(_)
         | Report::Rules(_) => String::new(),
     };
-    format!("{verdict:?} {} {of_report}", answer.coverage.gaps.len())
+    format!("{verdict:?} {} {of_report}", answer.coverage.gaps().len())
 }

@@ -7,7 +7,7 @@ pub(super) mod word_order;
 
 use clap::Args;
 
-use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::diagnose::diagnose_logs;
 use patrolint_incidents::loading;
 use patrolint_lint::analysis::{Analysis, AnalysisError};
 use patrolint_output::selection::covered;
@@ -24,8 +24,8 @@ use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::format::Format;
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_evidence::snapshot::Snapshot;
-use patrolint_formats::format_version::NewerFormat;
 use patrolint_formats::input::{files, text};
+use patrolint_formats::stored::NewerFormat;
 use patrolint_model::syntax::shell::quoted;
 use patrolint_model::time::format_time;
 use patrolint_output::report::Report;
@@ -128,8 +128,8 @@ fn downtime(input: &InputOptions, since: i64) -> Option<String> {
         return None;
     }
     let input = InputOptions { logs_since: Some(format_time(since as f64).parse().ok()?), ..input.clone() };
-    let mut analysis = loading::analyse(input.load_with_logs().ok()?, input.choice.given().ok()?);
-    take_diagnosis(&mut analysis, None, &input.facts()).total_downtime()
+    let analysis = loading::analyse(input.load_with_logs().ok()?, input.choice.given().ok()?);
+    diagnose_logs(analysis, None, &input.facts()).1.total_downtime()
 }
 
 impl Arguments {
@@ -173,7 +173,7 @@ impl PlanOptions {
         input.describe_access(analysis.snapshot(), &mut report.deployment)?;
         if self.strict {
             report.coverage.insist(analysis.cluster()?);
-            report.coverage.add_gaps(report.checks.unread_claims());
+            report.coverage.add_gaps(report.claims.strict_gaps());
         }
         let report = covered(&analysis, Report::Plan(Box::new(report)));
         let exit = report.assessment().exit(None).of_input(analysis.snapshot());

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use patrolint_incidents::diagnose::take_diagnosis;
+use patrolint_incidents::diagnose::diagnose_logs;
 
 use crate::cli::check::CheckedOptions;
 #[cfg(feature = "online")]
@@ -40,8 +40,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         }
         input
     };
-    let mut analysis = judge.analysis(input.load_with_logs()?);
-    let diagnosis = take_diagnosis(&mut analysis, judge.causes.as_ref(), &input.facts());
+    let analysis = judge.analysis(input.load_with_logs()?);
+    let (analysis, diagnosis) = diagnose_logs(analysis, judge.causes.as_ref(), &input.facts());
     let mut survey = Survey::new(analysis, diagnosis);
     survey.analysis.iter().try_for_each(|analysis| report_problems(analysis.snapshot()))?;
     let diagnosis = survey.diagnosis.take();

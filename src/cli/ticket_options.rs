@@ -316,7 +316,7 @@ fn remote_failure(member: &RemoteMember, error: &RemoteError) -> Failure {
 
 fn fail(picture: &mut Picture, failure: Failure) {
     failure.warn();
-    picture.failures.push(failure.to_string());
+    picture.add_failure(failure.to_string());
 }
 
 /// Prints a line for each program: where its log was found, or else where it was looked for.

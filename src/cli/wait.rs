@@ -147,7 +147,9 @@ fn read(
     let cluster = analysis.snapshot().clusters.first();
     let mut reading = Reading {
         unmet: Vec::new(),
-        unread_leader: cluster.and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?)).cloned(),
+        unread_leader: cluster
+            .and_then(|cluster| cluster.probes.unreached.get(cluster.leader()?))
+            .map(|login| login.reason.clone()),
         other_cluster: need_identity(&analysis, identity).err(),
         is_dcs_empty: cluster.is_some_and(ClusterSnapshot::is_dcs_empty),
     };

@@ -389,7 +389,7 @@ fn predictions_of_small_clusters() {
             let _ = writeln!(out, "assumes {}; {}", words::assumption(it), words::otherwise(it).unwrap_or_default());
         }
         for way in &prediction.ways {
-            let command = ways::command(&way.measure, &prediction.target).unwrap_or_default();
+            let command = ways::command(&way.measure, &prediction.target).map(String::from).unwrap_or_default();
             let _ = writeln!(out, "way: {}; {command}; {}", ways::what(way), ways::way(way));
         }
         let _ = prediction.remarks.iter().try_for_each(|remark| writeln!(out, "remark: {}", words::remark(remark)));

@@ -157,7 +157,7 @@ fn a_failed_watchdog_and_a_silent_api_take_the_vote() {
     let text = r#"{"state":"running","role":"replica","xlog":{"received_location":1000,"replayed_location":1000},"timeline":1,"watchdog_failed":true}"#;
     let failed = RestAnswer::Answered { source: NOWHERE, json: json::parse(NOWHERE, text).ok() };
     check(failed, "is a voter, but cannot vote: its watchdog is required but has failed");
-    let silent = RestAnswer::Unreachable { reason: "timed out".to_owned() };
+    let silent = RestAnswer::unreachable("timed out");
     check(silent, "is a voter, but cannot vote: its REST API does not respond (timed out)");
 }
 
@@ -280,7 +280,7 @@ proptest! {
             (key.json, key.value) = (json::parse(NOWHERE, &text).ok().map(Into::into), RawValue(text));
         }
         if 1 < silent {
-            snapshot.rest.insert(format!("pg{silent:02}"), RestAnswer::Unreachable { reason: "it is cut off".to_owned() });
+            snapshot.rest.insert(format!("pg{silent:02}"), RestAnswer::unreachable("it is cut off"));
             let key = snapshot.dcs.as_mut().and_then(|dcs| dcs.keys.get_mut(&format!("members/pg{silent:02}")));
             key.into_iter().for_each(|key| key.ttl_seconds = Some(0));
         }

@@ -130,7 +130,7 @@ fn every_capture_is_read_whole() {
                     assert_eq!(name.and_then(|name| name.as_str()), Some(node.as_str()));
                     assert_eq!(snapshot.sources.get(*source).name, format!("rest:{node}/patroni"));
                 }
-                RestAnswer::Unreachable { reason } => {
+                RestAnswer::Unreachable { reason, .. } => {
                     assert_eq!(status[node]["/patroni"]["error"], reason.as_str());
                 }
             }

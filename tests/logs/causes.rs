@@ -69,7 +69,7 @@ fn every_page_does_what_its_examples_show() {
                 _ => !link(&|_| true),
             };
             let faults: Vec<_> =
-                report.coverage.gaps.iter().filter(|gap| gap.subject.to_string().contains("PTD")).collect();
+                report.coverage.gaps().iter().filter(|gap| gap.subject.to_string().contains("PTD")).collect();
             if !is_right || !faults.is_empty() {
                 wrong.push(format!(
                     "{code}, {}: {:?} {faults:?}",
@@ -119,7 +119,7 @@ fn recordings_of_healthy_clusters_show_no_failure() {
         };
         let report = diagnose(paths.iter().map(file).collect());
         if !failures(&report).is_empty() || !report.coverage.is_complete() {
-            wrong.push(format!("{}: {:?} {:?}", path.display(), failures(&report), report.coverage.gaps));
+            wrong.push(format!("{}: {:?} {:?}", path.display(), failures(&report), report.coverage.gaps()));
         }
     }
     assert!(wrong.is_empty() && 3 < count, "{} of {count}:\n{}", wrong.len(), wrong.join("\n"));

@@ -84,14 +84,14 @@ const ADDRESSING: [&str; 5] = [
 
 /// Crates that bring a network or an executor; a build without default features has none of them.
 const NETWORK_CRATES: [&str; 10] =
-    ["async-std", "curl", "hyper", "mio", "reqwest", "rustls", "smol", "socket2", "tokio", "ureq"];
+    ["async-std", "curl", "hyper", "mio", "openssl", "reqwest", "smol", "socket2", "tokio", "ureq"];
 
 /// Crates that only the program needs, and those that build C code; a build without default features has none of them.
 const PROGRAM_CRATES: [&str; 6] = ["cc", "clap", "clap_complete", "indicatif", "terminal_size", "zstd-sys"];
 
-/// Crates that need more than Rust and a C compiler; a default build has none of them.
-const DEMANDING_CRATES: [&str; 8] =
-    ["aws-lc-sys", "bindgen", "cmake", "libz-sys", "native-tls", "openssl-sys", "prost-build", "tonic-build"];
+/// Crates that need more than Rust, a C compiler, Perl and make; a default build has none of them.
+const DEMANDING_CRATES: [&str; 7] =
+    ["aws-lc-sys", "bindgen", "cmake", "libz-sys", "native-tls", "prost-build", "tonic-build"];
 
 /// Names that say nothing about what is inside.
 const EMPTY_NAMES: [&str; 7] = ["util", "utils", "helper", "helpers", "common", "manager", "misc"];
@@ -281,9 +281,10 @@ fn only_the_program_depends_on_live() {
 }
 
 #[test]
-fn a_default_build_needs_rust_and_a_c_compiler_alone() {
+fn a_default_build_needs_no_system_library() {
     let default = dependencies(&[]);
     assert!(default.text.contains("\nreqwest v"), "a default build reads live clusters");
+    assert!(default.text.contains("\nopenssl-src v"), "OpenSSL is built into the program");
     assert_none(named_crates(&default, &DEMANDING_CRATES).into_iter());
 }
 

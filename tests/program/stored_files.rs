@@ -339,26 +339,14 @@ fn a_newer_plan_or_baseline_is_refused() {
 }
 
 #[test]
-fn version_1_of_the_json_calls_a_note_an_info() {
-    let check = ["check", "--isolated", "capture.tar.zst", "../../config/nodes-drift"];
-    let current = json_of(&check);
-    assert_eq!(current["summary"]["infos"], current["summary"]["notes"]);
-    assert_eq!(json_of(&[&check[..], &["--schema-version", "2"]].concat()), current);
-
-    let diff = ["diff", "capture.tar.zst", "--set", "synchronous_mode=off", "--set", "ttl=600"];
-    for command in [&check[..], &diff, &["rules"]] {
-        let (current, old) = (json_of(command), json_of(&[command, &["--schema-version", "1"]].concat()));
-        let count = |document: &Value, severity: &str| {
-            document.to_string().matches(&format!(r#""severity":"{severity}""#)).count()
-        };
-        assert_eq!((&current["schema_version"], &old["schema_version"]), (&json!(2), &json!(1)));
-        assert_ne!(count(&current, "note"), 0, "{command:?}");
-        assert_eq!((count(&old, "note"), count(&old, "info")), (0, count(&current, "note")), "{command:?}");
-    }
-}
-
-#[test]
 fn a_schema_version_that_does_not_exist_is_refused() {
+    for command in
+        [&["check", "--isolated", "capture.tar.zst"][..], &["diff", "capture.tar.zst", "--set", "ttl=600"], &["rules"]]
+    {
+        assert_eq!(json_of(&[command, &["--schema-version", "2"]].concat())["schema_version"], 2);
+        let refused = run(&[command, &["--format", "json", "--schema-version", "1"]].concat()).exits(2);
+        assert!(refused.stderr.contains("its version is 2"), "{}", refused.stderr);
+    }
     run(&["quorum", "capture.tar.zst", "--format", "json", "--schema-version", "1"]).exits(0);
     let refused = run(&["quorum", "capture.tar.zst", "--format", "json", "--schema-version", "2"]).exits(2);
     assert!(refused.stderr.contains("has no schema version 2"), "{}", refused.stderr);

@@ -131,3 +131,38 @@ fn rounding_is_not_reported_as_lag() {
     let text = answer("predict crash pause.txt", &[("pause.txt", &(healthy() + "pause: true\n"))]);
     assert_says(&text, &["db3 may be missing recent commits"], &["512 KiB"]);
 }
+
+/// What `check` prints for a user's page with this help. db3 cannot be promoted, and no member would start again.
+fn guarded(case: &str, help: &str) -> String {
+    let page = format!(
+        "---\ncode: ACME001\nslug: own-advice\nseverity: warning\nneeds: dcs\nwhen: leader == 'db1'\nmessage: db1 leads\n\
+         help: {help}\n---\n\n# Own advice\n"
+    );
+    let input = pasted(
+        [LEADER, SYNC, "Replica | start failed | | unknown"],
+        "postgresql:\n  pg_hba:\n  - host all all 10.0.0.0/99 md5",
+    );
+    let (rules, name) = (format!("rules-{case}"), "ACME001-own-advice.md");
+    answer(&format!("check -v --rules {rules} in.txt"), &[("in.txt", &input), (&format!("{rules}/{name}"), &page)])
+}
+
+#[test]
+fn a_users_command_is_withheld_however_it_is_written() {
+    let commands = [
+        ("patronictl switchover demo --candidate db3", "do not switch over yet"),
+        ("patronictl --config-file /etc/a.yml switchover demo --candidate db3", "do not switch over yet"),
+        ("`patronictl -c /etc/a.yml switchover {{ scope | quote }} --candidate=db3`", "do not switch over yet"),
+        ("patronictl failover demo --candidate db3", "do not fail over yet"),
+        ("systemctl try-restart patroni", "do not restart yet"),
+    ];
+    for (case, (command, guard)) in commands.into_iter().enumerate() {
+        let text = guarded(&case.to_string(), &format!("to repair it, run {command}"));
+        assert_says(&text, &["ACME001", guard], &["to repair it"]);
+    }
+}
+
+#[test]
+fn a_mention_that_is_no_known_command_gets_a_condition() {
+    let text = guarded("mention", "run service patroni restart");
+    assert_says(&text, &["before you restart, fix PTL", "run service patroni restart"], &[]);
+}

@@ -266,6 +266,7 @@ fn captures_have_the_findings_that_they_deserve() {
                 Outcome::Checked(_) => text.push_str(&(shown(&snapshot, &found(&outcome)) + "\n")),
                 Outcome::NotApplicable => {}
                 Outcome::Unknown { missing } => {
+                    let missing = Vec::from_iter(missing.iter().map(ToString::to_string));
                     text.push_str(&format!("{code} {slug} unknown: {}\n", missing.join("; ")));
                 }
             }

@@ -402,3 +402,17 @@ fn a_plan_gives_one_order_of_restarts() {
     let text = run(&format!("plan restart {}", file(&folder("status-order"), "keys.json", pending))).stdout;
     assert!(text.contains("PTL423") && !text.contains("patronictl restart"), "{text}");
 }
+
+#[test]
+fn a_leader_in_a_smart_shutdown_is_an_outage() {
+    // Earlier releases stored only the reason.
+    for stored in [r#""error":"it is starting or shutting down""#, r#""error":"other words","failure":"not_ready""#] {
+        let line = format!(
+            r#"{{"patrolint_probe":1,"layer":"sql","scope":"demo","member":"pg1","section":"connection",{stored}}}"#
+        );
+        let probe = file(&folder("status-smart-shutdown"), "pg1.jsonl", line + "\n");
+        let command = format!("status {} {probe}", patroni_alone(HEALTHY));
+        let text = run(&command).exits(1).stdout.clone();
+        assert!(text.starts_with("CRITICAL") && text.contains("PTL478") && !text.contains("--no-sql"), "{text}");
+    }
+}

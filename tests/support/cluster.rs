@@ -35,7 +35,7 @@ pub fn cluster(scenario: &Value) -> ClusterSnapshot {
         }
     }
     let answer = |answer: &Value| match answer {
-        Value::String(_) => RestAnswer::Unreachable { reason: "timed out".to_owned() },
+        Value::String(_) => RestAnswer::unreachable("timed out"),
         answer => {
             let text = answer["raw"].as_str().map_or_else(|| answer.to_string(), str::to_owned);
             RestAnswer::Answered { source: NOWHERE, json: json::parse(NOWHERE, &text).ok() }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use patrolint_model::behaviour::Behaviour;
 use patrolint_model::cluster::{Member, Raised, Tags};
+use patrolint_model::cluster::{PostgresState, ReplicationState};
 use patrolint_model::config::cross_site::CrossSiteMode;
 use patrolint_model::syntax::python::lower;
 
@@ -21,7 +22,7 @@ pub struct ReplicaRow {
     /// `application_name`
     pub application_name: String,
     /// `state`, for example `streaming` or `catchup`.
-    pub state: String,
+    pub state: ReplicationState,
     /// `sync_state`: `async`, `potential`, `quorum` or `sync`.
     pub sync_state: String,
     /// `write_lsn` in bytes; `None`: null.
@@ -72,7 +73,7 @@ pub enum Choice<'a> {
         allowed_bytes: i128,
     },
     /// It still has to catch up, or is taking a backup.
-    NotStreaming(&'a str),
+    NotStreaming(&'a ReplicationState),
     /// It reports no position.
     NoPosition,
     /// No member has this name.
@@ -80,7 +81,7 @@ pub enum Choice<'a> {
     /// The member of this name is the leader.
     IsLeader,
     /// Its PostgreSQL is not running, by its member key.
-    NotRunning(Option<&'a str>),
+    NotRunning(Option<&'a PostgresState>),
     /// The tag `nosync`, or a `sync_priority` of 0 or less, forbids it.
     NoSync,
     /// It ought to replicate from another standby, by the tag `replicatefrom`, and that one is connected.
@@ -228,7 +229,7 @@ impl<'a> Members<'a> {
         let has_cascades = view.has(Behaviour::CascadingStandbysAreNotSync);
         let mut by_name = HashMap::with_capacity(view.cluster.members.len());
         for member in view.cluster.members.iter() {
-            if has_cascades && (!is_running(member) || nosync(view, member)?) {
+            if has_cascades && (!member.is_running() || nosync(view, member)?) {
                 continue;
             }
             let name = lower(&member.name);
@@ -252,12 +253,12 @@ impl<'a> Members<'a> {
         lsn: Option<i128>,
     ) -> Result<(Option<&'a Member>, Choice<'a>), Raised> {
         let Some(member) = self.get(&row.application_name) else { return self.explain_missing(view, row) };
-        let choice = if row.state != "streaming" {
+        let choice = if row.state != ReplicationState::Streaming {
             Choice::NotStreaming(&row.state)
         } else if lsn.is_none() && view.has(Behaviour::SyncNeedsPosition) {
             Choice::NoPosition
-        } else if view.has(Behaviour::SyncStandbysAreConfirmed) && !is_running(member) {
-            Choice::NotRunning(member.state.as_deref())
+        } else if view.has(Behaviour::SyncStandbysAreConfirmed) && !member.is_running() {
+            Choice::NotRunning(member.state.as_ref())
         } else {
             match nosync(view, member) {
                 Ok(true) => Choice::NoSync,
@@ -280,7 +281,7 @@ impl<'a> Members<'a> {
         let choice = match member {
             None => Choice::NotAMember,
             Some(_) if name == view.name.to_lowercase() => Choice::IsLeader,
-            Some(member) if !is_running(member) => Choice::NotRunning(member.state.as_deref()),
+            Some(member) if !member.is_running() => Choice::NotRunning(member.state.as_ref()),
             Some(_) => Choice::NoSync,
         };
         Ok((member, choice))
@@ -316,9 +317,4 @@ fn upstream(member: &Member) -> Result<Option<&str>, Raised> {
 
 fn nosync(view: &View<'_>, member: &Member) -> Result<bool, Raised> {
     Ok(member.tags.as_ref().map_err(Clone::clone)?.nosync(view.behaviours))
-}
-
-/// `Member.is_running`
-fn is_running(member: &Member) -> bool {
-    member.state.as_deref() == Some("running")
 }

@@ -462,6 +462,8 @@ fn is_same(one: &[String], two: &[String]) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use patrolint_model::cluster::ReplicationState;
+
     use super::*;
     use crate::replica_list::Replica;
     use std::collections::BTreeMap;
@@ -528,7 +530,7 @@ mod tests {
             ReplicaRow {
                 connection: 0,
                 application_name: fields[0].to_owned(),
-                state: fields.get(3).copied().unwrap_or("streaming").to_owned(),
+                state: fields.get(3).map_or(ReplicationState::Streaming, |state| ReplicationState::named(state)),
                 sync_state: fields[1].to_owned(),
                 write_lsn: lsn.map(|lsn: i128| lsn + 2),
                 flush_lsn: lsn,
@@ -858,10 +860,10 @@ mod tests {
                 "b: Superseded",
                 "b: Chosen { confirmed: false }",
                 "d: NoSync",
-                "e: NotRunning(Some(\"starting\"))",
+                "e: NotRunning(Some(Starting))",
                 "f: Cascades(\"a\")",
                 "g: NoPosition",
-                "h: NotStreaming(\"catchup\")",
+                "h: NotStreaming(Other(\"catchup\"))",
                 "i: EnoughOthers { wanted: 2 }",
                 "pg1: IsLeader",
                 "x: NotAMember",

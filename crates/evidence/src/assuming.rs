@@ -105,7 +105,7 @@ impl ClusterSnapshot {
     fn state_member(&mut self, name: &str, fact: &OfMember, span: Span) {
         let key = format!("members/{name}");
         let text = |text: &str| Value::String(text.into());
-        let silence = RestAnswer::Unreachable { reason: "stated with --assume".to_owned() };
+        let silence = RestAnswer::unreachable("stated with --assume");
         let is_answered = matches!(self.rest.get(name), Some(RestAnswer::Answered { .. }));
         // An answer that would contradict the fact is dropped; the release in it still holds.
         if let Some(release) = Stated::of(Some(self), Some(name), None, Given::default()).release.value() {

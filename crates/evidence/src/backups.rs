@@ -10,6 +10,7 @@ use patrolint_formats::forms::psql;
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::typed_time::recorded_seconds;
 
+use crate::member_states::StateKey;
 use crate::snapshot::ClusterSnapshot;
 
 /// The backups of one stanza or prefix, and where the list comes from.
@@ -70,7 +71,7 @@ impl ClusterSnapshot {
 
     /// The key `/history`.
     pub fn timeline_history(&self) -> Vec<HistoryLine> {
-        let lines = self.key_json("history").and_then(Node::as_sequence).unwrap_or_default();
+        let lines = self.key_json(StateKey::History).and_then(Node::as_sequence).unwrap_or_default();
         lines.iter().filter_map(|line| HistoryLine::of_key(line.as_sequence()?)).collect()
     }
 }

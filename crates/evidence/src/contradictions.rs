@@ -4,14 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use patrolint_model::behaviour::Behaviours;
+use patrolint_model::cluster::{MemberRole, PostgresState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::unknown::{Unknown, UnknownKind};
-use patrolint_model::version::PatroniVersion;
 
-use crate::member_states::{MemberState, STREAMING, StandbyList, text};
+use crate::member_states::{MemberState, StandbyList, text};
 use crate::roles::{SAME_MOMENT_SECONDS, Source};
 use crate::snapshot::ClusterSnapshot;
 
@@ -24,9 +23,10 @@ impl ClusterSnapshot {
         let of_failsafe = self
             .replica_in_failsafe_mode()
             .map(|name| gap(Source::RestApi, name, "it shows failsafe mode, but the input about the leader does not"));
-        let Some(dcs) = self.dcs.as_ref().filter(|dcs| dcs.settles_state()) else { return Vec::from_iter(of_failsafe) };
-        let stored = dcs.keys.get("config").and_then(|key| key.json.as_deref()?.as_mapping());
-        let config = stored.map(|it| GlobalConfig::read(Some(it), Behaviours::of(PatroniVersion::newest())));
+        if !self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state()) {
+            return Vec::from_iter(of_failsafe);
+        }
+        let config = self.global_config();
         let comparison = Comparison { cluster: self, states: self.member_states(), config };
         let of_answers = self.rest.keys().filter_map(|name| {
             let claim = comparison.in_answer(name, self.own_answer(name)?)?;
@@ -50,7 +50,7 @@ fn gap(source: Source, member: &str, claim: &str) -> Unknown {
 
 struct Comparison<'c> {
     cluster: &'c ClusterSnapshot,
-    states: BTreeMap<&'c str, MemberState<'c>>,
+    states: BTreeMap<&'c str, MemberState>,
     /// `None` if the input lacks the dynamic configuration.
     config: Option<GlobalConfig>,
 }
@@ -64,12 +64,12 @@ impl Comparison<'_> {
             return Some(format!("it is from another cluster than {}, so check the address of {name}", cluster.name()));
         }
         // Patroni's query also fails if PostgreSQL hangs or has just crashed, and the key does not show that yet.
-        let runs = self.states.get(name).is_some_and(|own| own.state == Some("running"));
+        let runs = self.states.get(name).is_some_and(|own| own.is_running());
         if runs && text(answer, "state") == Some("unknown") && !cluster.has_newer_sql(name) {
             return Some(format!("it shows the state unknown, but {name} is running by its key in the DCS"));
         }
         // Without a confirmed leader key, the rules already report what the members see.
-        let is_confirmed = !cluster.is_read_through_members && !cluster.dcs.as_ref()?.is_unconfirmed();
+        let is_confirmed = !cluster.is_read_through_members && !cluster.dcs.as_ref()?.is_unconfirmed;
         let leader = cluster.leader().filter(|_| is_confirmed)?;
         let is_set = |field: &str| answer.get(field).is_some_and(|flag| python::truthy(&flag.value));
         if is_set("pause") && self.config.as_ref().is_some_and(|config| !config.paused) {
@@ -83,29 +83,30 @@ impl Comparison<'_> {
             return None;
         }
         let (own, leading) = (self.states.get(name)?, self.states.get(leader)?);
-        let answered = text(answer, "state").filter(|state| *state != "running");
-        if let Some(state) = answered.filter(|_| name == leader && own.state == Some("running")) {
+        let answered = PostgresState::of(answer).filter(|state| *state != PostgresState::Running);
+        if let Some(state) = answered.filter(|_| name == leader && own.is_running()) {
             return Some(format!("it shows the state {state}, but {name} is running by its key in the DCS"));
         }
-        let is_primary = |document: &Node| matches!(text(document, "role"), Some("primary" | "master"));
-        if name == leader && text(answer, "role") == Some("replica") && is_primary(cluster.member_key(name)?) {
+        let is_primary = |document: &Node| MemberRole::of(document).is_some_and(|role| role.is_primary());
+        if name == leader
+            && MemberRole::of(answer) == Some(MemberRole::Replica)
+            && is_primary(cluster.member_key(name)?)
+        {
             return Some(format!("it shows {name} as a replica, but {name} is the primary in the DCS"));
         }
-        let is_ahead = own.replication_state == Some(STREAMING) && leading.timeline? < own.timeline?;
+        let is_ahead = own.streams() == Some(true) && leading.timeline? < own.timeline?;
         is_ahead.then(|| format!("it shows a newer timeline than that of the leader {leader}"))
     }
 
     /// What the leader's list says against a member that counts as streaming.
     fn in_list(&self, name: &str, list: &StandbyList<'_>) -> Option<String> {
         let own = self.states.get(name)?;
-        let streams = own.state == Some("running") && own.replication_state.is_none_or(|state| state == STREAMING);
+        let streams = own.is_running() && own.streams() != Some(false);
         if !streams || !self.cluster.is_direct_standby(name) {
             return None;
         }
         let Some(row) = list.rows.get(&name.to_lowercase()) else {
-            return own
-                .replication_state
-                .map(|_| format!("it lacks the standby {name}, but {name} says that it streams"));
+            return own.streams().map(|_| format!("it lacks the standby {name}, but {name} says that it streams"));
         };
         if row.sync_state == "async" && self.is_in_sync_key(name) {
             return Some(format!("it shows {name} as asynchronous, but the DCS key /sync lists {name}"));

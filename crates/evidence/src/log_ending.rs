@@ -12,6 +12,7 @@ use patrolint_logs::message::shown::{Key, Step};
 use patrolint_logs::sync;
 use patrolint_logs::sync::Sync;
 use patrolint_logs::timeline::LogEvent;
+use patrolint_model::cluster::{MemberRole, PostgresState};
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::disclosure;
 use patrolint_model::disclosure::Origin;
@@ -19,6 +20,7 @@ use patrolint_model::source_map::SourceMap;
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Mapping, Node, Span, Value};
 
+use crate::snapshot::Incomplete;
 use crate::snapshot::views;
 use crate::snapshot::views::{RELATIVE_ORIGIN, Shown};
 use crate::snapshot::{ClusterSnapshot, Dcs, Extent, ReadFrom, RestAnswer};
@@ -234,7 +236,7 @@ impl ClusterSnapshot {
             dcs.take_view(ViewKind::Log, shown);
             if is_partial {
                 dcs.read_from.insert(ReadFrom::View(ViewKind::Log));
-                dcs.incomplete.get_or_insert_with(|| INCOMPLETE.to_owned());
+                dcs.incomplete.get_or_insert_with(|| Incomplete::Because(INCOMPLETE.to_owned()));
             }
             dcs.has_whole_sync |= !has_dump && !dcs.is_list_of_members() && ending.sync.is_some();
         }
@@ -257,7 +259,7 @@ impl ClusterSnapshot {
 }
 
 pub(crate) fn is_primary(member: &Node) -> bool {
-    matches!(member.get("role").and_then(Node::as_str), Some("primary" | "master"))
+    MemberRole::of(member).is_some_and(|role| role.is_primary())
 }
 
 /// Whether an answer shows the member as its row in a member list does.
@@ -273,10 +275,11 @@ fn text(span: Span, value: &str) -> Node {
 
 /// The key of a member that runs. Where the REST API listens is shown only by its answers; that it has an address is.
 fn member(span: Span, name: &str, is_leader: bool, answer: Option<&LoggedAnswer>, tags: Option<&Node>) -> DcsKey {
-    let role = if is_leader { "primary" } else { "replica" };
+    let role = if is_leader { MemberRole::Primary } else { MemberRole::Replica };
     let url = answer.map_or_else(|| format!("http://{name}:8008/patroni"), |answer| answer.url.clone());
-    let fields = [("api_url", url.as_str()), ("state", "running"), ("role", role)];
-    let mut json = views::mapping(span, fields.map(|(name, text)| (name, Value::String(text.into()))));
+    let fields =
+        [("api_url", Value::String(url.into())), ("state", PostgresState::Running.into()), ("role", role.into())];
+    let mut json = views::mapping(span, fields);
     if let Value::Mapping(mapping) = &mut json.value {
         if is_leader {
             mapping.entries.push(views::entry("xlog_location", Value::Int(RELATIVE_ORIGIN), span));

@@ -2,14 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde::Deserialize as _;
 use serde_json::Value;
 
+use patrolint_model::cluster::PostgresState;
 use patrolint_model::cluster::slot_name_from_member_name;
-use patrolint_model::probe::{FORMER_MEMBER, LoginFailure};
+use patrolint_model::probe::{FORMER_MEMBER, FailedLogin, LoginFailure};
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::truth::Truth;
 
-use crate::member_states::{MemberState, STREAMING};
+use crate::member_states::MemberState;
+use crate::member_states::StateKey;
 use crate::snapshot::{ClusterSnapshot, RestAnswer};
 use crate::world::World;
 
@@ -51,7 +54,7 @@ impl ClusterSnapshot {
     /// The record of every member, and of those that have left while the leader keeps their slots.
     pub fn member_records(&self, world: &World) -> BTreeMap<&str, MemberRecord> {
         let states = self.member_states();
-        let record = |name| (name, self.member_record(name, states.get(name).copied().unwrap_or_default(), world));
+        let record = |name| (name, self.member_record(name, &states.get(name).cloned().unwrap_or_default(), world));
         let mut records = BTreeMap::from_iter(self.member_names().into_iter().map(record));
         for name in self.departed_members() {
             records.entry(name).or_insert_with(|| self.departed_record(name));
@@ -60,13 +63,17 @@ impl ClusterSnapshot {
     }
 
     /// Why the login of patrolint at this member has failed, or else that of the clients.
-    pub fn login_error(&self, name: &str) -> Option<&str> {
+    pub fn failed_login(&self, name: &str) -> Option<FailedLogin> {
         let attempts = self.probes.tools_of("dsn").flat_map(|dsn| dsn["attempts"].as_array()).flatten();
         let mut direct = attempts.filter(|it| it["member"] == name && it["backend"].is_null());
-        self.probes.unreached.get(name).map(String::as_str).or_else(|| direct.find_map(|it| it["error"].as_str()))
+        let failure = |attempt: &Value| {
+            let kind = LoginFailure::deserialize(&attempt["failure"]).unwrap_or(LoginFailure::Other);
+            Some(FailedLogin::new(kind, attempt["error"].as_str()?))
+        };
+        self.probes.unreached.get(name).cloned().or_else(|| direct.find_map(failure))
     }
 
-    fn member_record(&self, name: &str, own: MemberState<'_>, world: &World) -> MemberRecord {
+    fn member_record(&self, name: &str, own: &MemberState, world: &World) -> MemberRecord {
         let is_silent = matches!(self.rest.get(name), Some(RestAnswer::Unreachable { .. }));
         let host = self.probes.hosts.get(name);
         let has_no_process = host.is_some_and(|host| host.field("processes", "has_patroni") == false);
@@ -76,29 +83,29 @@ impl ClusterSnapshot {
         let patroni_runs = Truth::of(answer.is_some(), is_silent && (has_no_process || is_confirmed));
 
         let has_sql = self.probes.sql.contains_key(name);
-        let failure = self.probes.unreached.get(name).map(|reason| LoginFailure::of(reason));
+        let failure = self.probes.unreached.get(name).map(|login| login.kind);
         let is_unanswered = failure == Some(LoginFailure::Silence);
         let is_listed = self.standby_lists().last().is_some_and(|list| list.rows.contains_key(&name.to_lowercase()));
         let has_sign_of_life = has_sql
-            || matches!(failure, Some(LoginFailure::NoRoom | LoginFailure::Credentials))
+            || failure.is_some_and(LoginFailure::shows_server)
             || answer.is_some_and(|it| it.get("xlog").is_some());
         let is_gone = match self.leader() == Some(name) {
-            _ if patroni_runs != Truth::No => own.state.is_some_and(|state| state != "running"),
+            _ if patroni_runs != Truth::No => own.state.is_some() && !own.is_running(),
             true => is_unanswered || self.feeds_nobody(),
             false => is_unanswered || !is_listed,
         };
         let postgres_runs = Truth::of(has_sign_of_life, is_gone);
-        // The superuser has connections of its own.
-        let is_full = self.login_error(name).is_some_and(|it| LoginFailure::of(it) == LoginFailure::NoRoom);
-        let refuses = is_full || is_unanswered && host.is_some();
+        // The clients' login counts, too, because the superuser has connections of its own.
+        let turns_clients_away = self.failed_login(name).is_some_and(|login| login.kind.concerns_all_clients());
+        let refuses = turns_clients_away || (is_unanswered && host.is_some());
         let role = self.role_of(name);
         MemberRecord {
             patroni_runs,
             postgres_runs,
-            accepts_clients: Truth::of(has_sql && !is_full, refuses || postgres_runs == Truth::No),
+            accepts_clients: Truth::of(has_sql && !turns_clients_away, refuses || postgres_runs == Truth::No),
             is_primary: Truth::of(postgres_runs != Truth::No && role.is_some_and(|it| it.is_primary), role.is_some()),
-            streams: Truth::of(own.replication_state == Some(STREAMING), own.replication_state.is_some()),
-            is_changing: matches!(own.state, Some("starting" | "restarting" | "stopping" | "creating replica")),
+            streams: Truth::of(own.streams() == Some(true), own.streams().is_some()),
+            is_changing: own.state.as_ref().is_some_and(PostgresState::is_changing),
             is_former_leader: false,
         }
     }
@@ -106,7 +113,7 @@ impl ClusterSnapshot {
     fn departed_record(&self, name: &str) -> MemberRecord {
         let probe = self.probes.tools_of(FORMER_MEMBER).find(|facts| facts["member"] == name).unwrap_or(&Value::Null);
         let postgres_runs = Truth::of(probe["runs"] == true, probe["runs"] == false);
-        let history = self.key_json("history").and_then(Node::as_sequence).unwrap_or_default();
+        let history = self.key_json(StateKey::History).and_then(Node::as_sequence).unwrap_or_default();
         // An entry names the member that was promoted, so the first leader is in none.
         let promoted = history.iter().rev().nth(1).and_then(|entry| entry.as_sequence()?.get(4)?.as_str());
         let may_have_led = promoted.is_none_or(|it| slot_name_from_member_name(it) == slot_name_from_member_name(name));
@@ -128,7 +135,7 @@ impl ClusterSnapshot {
             Vec::from_iter(self.probes.tools_of(FORMER_MEMBER).filter_map(|facts| facts["member"].as_str()));
         let known = self.member_names().into_iter().chain(names.iter().copied());
         let known = BTreeSet::from_iter(known.map(slot_name_from_member_name));
-        let slots = self.key_json("status").and_then(|status| status.get("retain_slots")?.as_sequence());
+        let slots = self.key_json(StateKey::Status).and_then(|status| status.get("retain_slots")?.as_sequence());
         names.extend(slots.into_iter().flatten().filter_map(Node::as_str).filter(|slot| !known.contains(*slot)));
         names
     }

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use patrolint_model::cluster::{MemberRole, PostgresState, ReplicationState};
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::unknown::Unknown;
@@ -14,25 +15,68 @@ use crate::roles::{SAME_MOMENT_SECONDS, Source};
 use crate::snapshot::ClusterSnapshot;
 use crate::snapshot::node::Given;
 
-/// The state of a standby that receives WAL from its upstream server.
-pub const STREAMING: &str = "streaming";
-const RUNNING: &str = "running";
 const FAILSAFE_FLAG: &str = "failsafe_mode_is_active";
 
 /// The first release that publishes `replication_state`.
 const PUBLISHES_REPLICATION_STATE: PatroniVersion = PatroniVersion::new(3, 0, 4);
 
-/// The values that count, in Patroni's words. Each is `None` if no source states it.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct MemberState<'a> {
-    /// The state in Patroni's words, such as `running`.
-    pub state: Option<&'a str>,
-    /// It is empty if Patroni says that the member does not stream, and gives no reason.
-    pub replication_state: Option<&'a str>,
-    /// Whether SQL or the leader has overruled what the member's Patroni says about its replication.
-    pub(crate) is_overruled: bool,
+/// The values that count. Each is `None` if no source states it.
+#[derive(Clone, Debug, Default)]
+pub struct MemberState {
+    /// The state of its PostgreSQL.
+    pub state: Option<PostgresState>,
+    /// What its own Patroni says about its replication.
+    published_replication: Option<ReplicationState>,
+    /// What SQL or the leader shows against that.
+    pub(crate) stream_failure: Option<StreamFailure>,
     /// The timeline that the member is on.
     pub timeline: Option<i128>,
+}
+
+/// What shows that a replica does not stream from the leader, although its Patroni does not say so. Rule pages see these names in
+/// `member.replication_state`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, strum::Display)]
+pub(crate) enum StreamFailure {
+    #[strum(to_string = "no WAL receiver")]
+    NoReceiver,
+    #[strum(to_string = "not connected to the leader")]
+    NotConnected,
+    /// The list that lacks it can be of another time.
+    #[strum(to_string = "not listed by the leader")]
+    NotListed,
+}
+
+impl MemberState {
+    /// Whether its PostgreSQL is known to run.
+    pub fn is_running(&self) -> bool {
+        self.state == Some(PostgresState::Running)
+    }
+
+    /// Whether it streams; `None`: no source says.
+    pub fn streams(&self) -> Option<bool> {
+        match self.stream_failure {
+            Some(_) => Some(false),
+            None => Some(*self.published_replication.as_ref()? == ReplicationState::Streaming),
+        }
+    }
+
+    /// The state of its replication, for people and for rule pages.
+    pub fn replication_name(&self) -> Option<String> {
+        let failure = self.stream_failure.map(|failure| failure.to_string());
+        failure.or_else(|| self.published_replication.as_ref().map(ToString::to_string))
+    }
+}
+
+/// The keys in which the leader keeps the state of the cluster. `/config` is none of them, because `GlobalConfig` reads that.
+#[derive(Clone, Copy, Debug, strum::IntoStaticStr)]
+#[strum(serialize_all = "lowercase")]
+pub enum StateKey {
+    /// The timelines.
+    History,
+    /// The leader's WAL position and its slots.
+    Status,
+    /// The synchronous standbys.
+    Sync,
 }
 
 /// The standbys that one source lists for the leader, by their names in lower case.
@@ -50,7 +94,7 @@ pub(crate) struct StandbyRow<'a> {
 
 impl ClusterSnapshot {
     /// The state of each member that has a key.
-    pub fn member_states(&self) -> BTreeMap<&str, MemberState<'_>> {
+    pub fn member_states(&self) -> BTreeMap<&str, MemberState> {
         let lists = self.standby_lists();
         let keys = self.dcs.iter().flat_map(|dcs| &dcs.keys);
         let keys = keys.filter_map(|(path, key)| Some((path.strip_prefix("members/")?, key.json.as_deref()?)));
@@ -74,7 +118,7 @@ impl ClusterSnapshot {
             name != leader && self.member_key(name).is_some_and(|key| key.at(&["tags", "nostream"]).is_none())
         };
         let (name, _) = self.member_states().into_iter().find(|(name, own)| {
-            let only_runs = own.state == Some(RUNNING) && own.replication_state.is_none();
+            let only_runs = own.is_running() && own.streams().is_none();
             only_runs && inferred.members.contains(*name) && should_stream(name) && !is_shown_elsewhere(name)
         })?;
         let reason = format!(
@@ -88,9 +132,9 @@ impl ClusterSnapshot {
     pub fn response_doubt(&self, name: &str) -> Option<Unknown> {
         let answer = self.own_answer(name)?;
         let is_paused = answer.at(&["xlog", "paused"]).is_some_and(|flag| python::truthy(&flag.value));
-        let failure = match text(answer, "state") {
-            Some("unknown") => format!("Patroni on {name} cannot query PostgreSQL"),
-            Some(state) if state != RUNNING => format!("PostgreSQL on {name} is not running"),
+        let failure = match PostgresState::of(answer) {
+            Some(PostgresState::Unknown) => format!("Patroni on {name} cannot query PostgreSQL"),
+            Some(state) if state != PostgresState::Running => format!("PostgreSQL on {name} is not running"),
             _ if is_paused => format!("WAL replay is paused on {name}"),
             None if !has_position(answer) => format!("{name} has no WAL position"),
             _ if is_set(answer, "cluster_unlocked") && self.has_primary_without_failsafe() => {
@@ -105,14 +149,14 @@ impl ClusterSnapshot {
     /// PTL452 and PTL501 report a missing leader key in all other cases.
     fn has_primary_without_failsafe(&self) -> bool {
         let answers = || self.rest.keys().filter_map(|name| self.own_answer(name));
-        let leads = |answer| matches!(text(answer, "role"), Some("primary" | "master" | "standby_leader"));
+        let leads = |answer| MemberRole::of(answer).is_some_and(|role| role.leads());
         answers().any(leads) && !answers().any(|answer| is_set(answer, FAILSAFE_FLAG))
     }
 
     /// What a rule would report about this response if the member's key were in the input.
     fn failure_without_key(&self, name: &str, answer: &Node) -> Option<String> {
         let has_tag = |tag| answer.get("tags").is_some_and(|tags| is_set(tags, tag));
-        let is_replica = text(answer, "role") == Some("replica");
+        let is_replica = MemberRole::of(answer) == Some(MemberRole::Replica);
         let identifier = |answer| text(answer, "database_system_identifier");
         let has_other_database = |other: &&String| {
             let pair = identifier(answer).zip(self.own_answer(other).and_then(identifier));
@@ -120,7 +164,7 @@ impl ClusterSnapshot {
         };
         // Without a leader, no replica can stream, and a rule reports that.
         let should_stream = is_replica && !has_tag("nostream") && !is_set(answer, "cluster_unlocked");
-        if should_stream && replication_state(answer).is_some_and(|state| state != STREAMING) {
+        if should_stream && replication_state(answer).is_some_and(|state| state != ReplicationState::Streaming) {
             Some(format!("{name} does not stream"))
         } else if is_set(answer, "watchdog_failed") && !(is_replica && has_tag("nofailover")) {
             Some(format!("the watchdog of {name} does not work"))
@@ -161,7 +205,7 @@ impl ClusterSnapshot {
 
     /// Whether the DCS itself answered.
     pub fn shows_dcs(&self) -> bool {
-        self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.is_unconfirmed())
+        self.dcs.as_ref().is_some_and(|dcs| dcs.settles_state() && !dcs.is_unconfirmed)
     }
 
     /// The leader's lists, the least direct first. One that the other has outdated is left out.
@@ -204,12 +248,12 @@ impl ClusterSnapshot {
 
     /// The JSON in the key of this member.
     pub fn member_key(&self, name: &str) -> Option<&Node> {
-        self.key_json(&format!("members/{name}"))
+        self.dcs.as_ref()?.keys.get(&format!("members/{name}"))?.json.as_deref()
     }
 
-    /// The JSON in a key below the cluster's prefix, such as `config`.
-    pub fn key_json(&self, key: &str) -> Option<&Node> {
-        self.dcs.as_ref()?.keys.get(key)?.json.as_deref()
+    /// The JSON in a key below the cluster's prefix.
+    pub fn key_json(&self, key: StateKey) -> Option<&Node> {
+        self.dcs.as_ref()?.keys.get(<&str>::from(key))?.json.as_deref()
     }
 
     /// Whether a member's SQL output is so much newer than its REST response that it replaces that.
@@ -226,41 +270,45 @@ impl ClusterSnapshot {
         Some(read - python::int(&self.own_answer(name)?.get("dcs_last_seen")?.value)? as f64)
     }
 
-    fn member_state<'a>(&'a self, name: &str, key: &'a Node, listed: Option<&StandbyList<'_>>) -> MemberState<'a> {
+    fn member_state(&self, name: &str, key: &Node, listed: Option<&StandbyList<'_>>) -> MemberState {
         // A response without a time can be of any age.
         let answer = self.own_answer(name).filter(|_| self.taken_at.is_some());
-        // Patroni answers `unknown` if its query of PostgreSQL fails, which a busy server can cause.
-        let answered = answer.and_then(|answer| text(answer, "state")).filter(|state| *state != "unknown");
-        let is_newer = self.is_read_at_once || text(key, "state") == Some(RUNNING);
-        let state = answered.filter(|_| is_newer).or(text(key, "state"));
-        let published = answer.and_then(replication_state).or(text(key, "replication_state"));
+        let answered = answer.and_then(PostgresState::of).filter(|state| *state != PostgresState::Unknown);
+        let is_newer = self.is_read_at_once || PostgresState::runs(key);
+        let state = answered.filter(|_| is_newer).or(PostgresState::of(key));
+        let published = answer.and_then(replication_state).or(ReplicationState::of(key));
         let is_stated = self.assumed.iter().any(|it| it.of_member(name).is_some());
-        let may_stream = state == Some(RUNNING) && published.is_none_or(|it| it == STREAMING) && !is_stated;
-        let overruling = if may_stream { self.stream_failure(name, published.is_some(), listed) } else { None };
+        let may_stream = state == Some(PostgresState::Running)
+            && published.as_ref().is_none_or(|it| *it == ReplicationState::Streaming)
+            && !is_stated;
+        let stream_failure = if may_stream { self.stream_failure(name, published.is_some(), listed) } else { None };
         let timeline = |document: &Node| python::int(&document.get("timeline")?.value);
         MemberState {
             state,
-            replication_state: overruling.or(published),
-            is_overruled: overruling.is_some(),
+            published_replication: published,
+            stream_failure,
             timeline: answer.and_then(timeline).or_else(|| timeline(key)),
         }
     }
 
-    /// What shows that a replica does not stream from the leader, although its Patroni does not say so.
-    fn stream_failure(&self, name: &str, is_denied: bool, listed: Option<&StandbyList<'_>>) -> Option<&'static str> {
+    fn stream_failure(&self, name: &str, is_denied: bool, listed: Option<&StandbyList<'_>>) -> Option<StreamFailure> {
         let probe = self.probes.sql.get(name).filter(|_| self.leader() != Some(name) && !self.has_older_sql(name));
         let standby = probe.filter(|probe| probe.field("server", "in_recovery") == true);
-        if standby.and_then(|it| it.sections.get("recovery")).is_some_and(|it| it["receiver"] != STREAMING) {
-            return Some("no WAL receiver");
+        let receiver = |recovery: &serde_json::Value| recovery["receiver"].as_str().map(ReplicationState::named);
+        if standby
+            .and_then(|it| it.sections.get("recovery"))
+            .is_some_and(|it| receiver(it) != Some(ReplicationState::Streaming))
+        {
+            return Some(StreamFailure::NoReceiver);
         }
         let is_missing = listed.is_some_and(|list| !list.rows.contains_key(&name.to_lowercase()));
         if !is_missing || !self.is_direct_standby(name) {
             None
         } else if self.is_read_at_once {
-            Some("not connected to the leader")
+            Some(StreamFailure::NotConnected)
         } else {
             // A list of another time proves nothing. If the member says that it streams, that is a contradiction instead.
-            (!is_denied).then_some("not listed by the leader")
+            (!is_denied).then_some(StreamFailure::NotListed)
         }
     }
 }
@@ -268,11 +316,11 @@ impl ClusterSnapshot {
 /// Patroni leaves the field out of the response of a replica that neither streams nor restores.
 ///
 /// Source: patroni/api.py, `RestApiHandler.get_postgresql_status`, 3.0.4 to 4.1.5.
-fn replication_state(answer: &Node) -> Option<&str> {
-    text(answer, "replication_state").or_else(|| {
+fn replication_state(answer: &Node) -> Option<ReplicationState> {
+    ReplicationState::of(answer).or_else(|| {
         let release: PatroniVersion = answer.at(&["patroni", "version"])?.as_str()?.parse().ok()?;
         let is_in_recovery = answer.at(&["xlog", "replayed_location"]).is_some();
-        (is_in_recovery && PUBLISHES_REPLICATION_STATE <= release).then_some("")
+        (is_in_recovery && PUBLISHES_REPLICATION_STATE <= release).then(ReplicationState::default)
     })
 }
 

@@ -1,9 +1,9 @@
 //! Keeps the files of a capture in a newer format out of the evidence.
 
-use patrolint_formats::format_version::NewerFormat;
 use patrolint_formats::forms::problem::DocumentError;
 use patrolint_formats::input::RawFile;
 use patrolint_formats::path::directory;
+use patrolint_formats::stored::NewerFormat;
 use patrolint_model::source_map::SourceId;
 use patrolint_model::syntax::json;
 

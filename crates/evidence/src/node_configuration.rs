@@ -124,7 +124,7 @@ fn cluster<'a>(snapshot: &'a Snapshot, configuration: &LocalConfiguration) -> Op
 
 /// The value of `/config`.
 fn dynamic(cluster: &ClusterSnapshot) -> Option<&Tree> {
-    cluster.dcs.as_ref()?.keys.get("config")?.json.as_deref()
+    cluster.written_config()
 }
 
 /// The release of a node: stated, or that of the cluster around it, or the newest known.

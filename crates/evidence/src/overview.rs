@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use patrolint_model::cluster::MemberRole;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::config::cross_site::CrossSiteMode;
 use patrolint_model::source_map::SourceMap;
@@ -109,7 +110,7 @@ struct Collector<'a> {
     snapshot: &'a ClusterSnapshot,
     sources: &'a SourceMap,
     world: World,
-    states: BTreeMap<&'a str, MemberState<'a>>,
+    states: BTreeMap<&'a str, MemberState>,
     given: Given,
 }
 
@@ -119,7 +120,9 @@ impl Overview {
         let (world, states) = (World::collect(snapshot, given), snapshot.member_states());
         let collector = Collector { snapshot, sources, world, states, given };
         let dcs = snapshot.dcs.as_ref();
-        let doubts = dcs.into_iter().flat_map(|dcs| dcs.doubts.iter().chain(&dcs.incomplete)).cloned();
+        let doubts = dcs
+            .into_iter()
+            .flat_map(|dcs| dcs.doubts.iter().cloned().chain(dcs.incomplete.as_ref().map(ToString::to_string)));
         let unreachable = snapshot.dcs_unreachable.iter().map(|reason| format!("the DCS does not respond: {reason}"));
         Self {
             scope: snapshot.name().to_owned(),
@@ -253,8 +256,8 @@ impl Collector<'_> {
             }
             _ => None,
         };
-        let overruling = self.states.get(name).filter(|it| it.is_overruled).and_then(|it| it.replication_state);
-        let overruling = overruling.map(|value| Voice { value: value.to_owned(), place: String::new() });
+        let overruling = self.states.get(name).and_then(|it| it.stream_failure);
+        let overruling = overruling.map(|failure| Voice { value: failure.to_string(), place: String::new() });
         let state = stated(&["replication_state", "state"]);
         let roles = stated(&["role"]);
         let role = self.role(name, node, roles.iter().flatten().next());
@@ -286,7 +289,11 @@ impl Collector<'_> {
             _ if node.local.primary && is_leader_unknown => ("primary", ""),
             _ if node.local.primary => ("primary without the leader key", ""),
             // A leader whose PostgreSQL is down can still hold the key, so only the member's own word is left.
-            _ if is_leader_unknown && stated.is_none_or(|role| role.value != "replica") => return None,
+            _ if is_leader_unknown
+                && stated.is_none_or(|role| MemberRole::named(&role.value) != MemberRole::Replica) =>
+            {
+                return None;
+            }
             _ => ("replica", ""),
         };
         let place = self.key(from).map(|key| self.place(key.span)).unwrap_or_default();

@@ -80,7 +80,7 @@ impl ClusterSnapshot {
     pub fn unread_probes(&self) -> Vec<Unknown> {
         let probes = &self.probes;
         let mut members: BTreeMap<(usize, &str), Vec<String>> = BTreeMap::new();
-        let whole = probes.unreached.iter().map(|(name, reason)| (0, name, reason));
+        let whole = probes.unreached.iter().map(|(name, login)| (0, name, &login.reason));
         let parts = [(1, &probes.sql), (2, &probes.hosts)].into_iter().flat_map(|(kind, all)| {
             all.iter().flat_map(move |(name, probe)| probe.errors.values().map(move |reason| (kind, name, reason)))
         });

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use patrolint_model::postgresql::queries;
-use patrolint_model::probe::{CONNECTION, Probe, ProbeLayer};
+use patrolint_model::probe::{Probe, ProbeLayer};
 
 static SHAPES: LazyLock<Value> =
     LazyLock::new(|| serde_json::from_str(include_str!("probe_shapes.json")).expect("the shapes are JSON"));
@@ -59,7 +59,7 @@ pub(crate) fn remove_malformed(probe: &mut Probe) -> Vec<String> {
 
 /// Says what is wrong with a probe from which the `malformed` sections were removed; `None` if it is whole.
 pub(crate) fn defect(probe: &Probe, malformed: &[String], is_of_leader: bool) -> Option<String> {
-    if probe.layer == ProbeLayer::Sql && probe.errors.contains_key(CONNECTION) {
+    if probe.layer == ProbeLayer::Sql && probe.failed_login.is_some() {
         return None;
     }
     let (first, expected) = match probe.layer {

@@ -2,10 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use patrolint_model::cluster::MemberRole;
 use patrolint_model::config::effective::{Layer, Origin, Setting};
 use patrolint_model::postgresql::version::PostgresVersion;
 use patrolint_model::syntax::tree::Node as Tree;
 
+use crate::member_states::StateKey;
 use crate::namespace;
 use crate::node_configuration::nodes;
 use crate::snapshot::node::{Given, Node};
@@ -103,13 +105,13 @@ impl ClusterSnapshot {
     /// The members that the DCS names outside their own keys, which expire, and those whose hosts were read.
     pub fn remembered_members(&self) -> Vec<&str> {
         let mut names = Vec::from_iter(self.probes.hosts.keys().map(String::as_str));
-        let field = |key: &str, field: &str| self.key_json(key)?.get(field);
-        for list in [field("sync", "leader"), field("sync", "sync_standby")].into_iter().flatten() {
+        let field = |key: StateKey, field: &str| self.key_json(key)?.get(field);
+        for list in [field(StateKey::Sync, "leader"), field(StateKey::Sync, "sync_standby")].into_iter().flatten() {
             names.extend(list.as_str().unwrap_or_default().split(',').map(str::trim));
         }
-        let slots = field("status", "retain_slots").and_then(Tree::as_sequence).unwrap_or_default();
+        let slots = field(StateKey::Status, "retain_slots").and_then(Tree::as_sequence).unwrap_or_default();
         names.extend(slots.iter().filter_map(Tree::as_str));
-        let history = self.key_json("history").and_then(Tree::as_sequence).unwrap_or_default();
+        let history = self.key_json(StateKey::History).and_then(Tree::as_sequence).unwrap_or_default();
         names.extend(history.iter().filter_map(|entry| entry.as_sequence()?.get(4)?.as_str()));
         names.retain(|name| !["", "*"].contains(name));
         names
@@ -129,16 +131,13 @@ pub fn last_leader(cluster: &ClusterSnapshot) -> Option<&str> {
     let json = |key: &str| keys.get(key)?.json.as_deref();
     let of_sync = || json("sync")?.get("leader")?.as_str();
     let of_member_keys = || {
-        let leads = |key: &&String| {
-            matches!(json(key).and_then(|it| it.get("role")?.as_str()), Some("master" | "primary" | "standby_leader"))
-        };
+        let leads = |key: &&String| json(key).and_then(MemberRole::of).is_some_and(|role| role.leads());
         let mut names = keys.keys().filter(leads).filter_map(|key| key.strip_prefix("members/"));
         names.next().filter(|_| names.next().is_none())
     };
     // A standby leader changes without a new timeline, so the history says nothing about it.
-    let is_standby = json("config").and_then(|it| it.get("standby_cluster")).and_then(Tree::as_mapping).is_some();
     let of_history = || {
-        let entries = json("history").filter(|_| !is_standby)?.as_sequence()?;
+        let entries = json("history").filter(|_| !cluster.is_standby_cluster())?.as_sequence()?;
         entries.last()?.as_sequence()?.get(4)?.as_str()
     };
     cluster.leader().or_else(of_sync).or_else(of_member_keys).or_else(of_history).filter(|name| !name.is_empty())

@@ -1,5 +1,6 @@
 //! What each source says about the role of a member, and when. The fresher source wins, and of equally fresh ones the more direct.
 
+use patrolint_model::cluster::{MemberRole, PostgresState};
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Node, Span};
 use patrolint_model::typed_time::recorded_seconds;
@@ -30,13 +31,12 @@ pub struct RoleStatement {
 
 impl RoleStatement {
     fn of_patroni(source: Source, document: &Node) -> Self {
-        let text = |field: &str| document.get(field).and_then(Node::as_str);
         // The key of a leader whose Patroni was stopped keeps its role until it expires.
-        let is_down = matches!(text("state"), Some("stopped" | "crashed" | "start failed"));
+        let is_down = PostgresState::of(document).is_some_and(|state| state.is_down());
         Self {
             source,
             at: document.get("dcs_last_seen").and_then(|seen| python::int(&seen.value)).map(|seconds| seconds as f64),
-            is_primary: matches!(text("role"), Some("primary" | "master")) && !is_down,
+            is_primary: MemberRole::of(document).is_some_and(|role| role.is_primary()) && !is_down,
             place: document.get("role").map(|role| role.span),
         }
     }

@@ -57,7 +57,7 @@ impl StartState {
             let tags = TAGS.into_iter().filter(is_set).map(str::to_owned).collect();
             (name.to_owned(), MemberStart { patroni: release.map(|it| it.to_string()), postgres: server, tags })
         };
-        let config = cluster.key_json("config");
+        let config = cluster.written_config();
         let parameters = plain_values(config.and_then(|config| config.at(&["postgresql", "parameters"])));
         let parameters = parameters.filter(|(name, _)| !Parameter::definitions(name).is_empty());
         Self {

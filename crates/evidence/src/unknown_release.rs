@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use patrolint_model::cluster::MemberRole;
 use patrolint_model::config::home::{home, may_have_any_name};
 use patrolint_model::config::schema;
 use patrolint_model::config::schema::{Document, Kind};
@@ -24,10 +25,6 @@ const MAXIMUM_NAMED: usize = 10;
 
 /// The sections of a node's file that no decision in a running cluster reads.
 const HARMLESS_SECTIONS: [&str; 2] = ["bootstrap", "log"];
-
-/// Source: patroni/postgresql/misc.py, `PostgresqlRole`, 5.0.0.
-const KNOWN_ROLES: [&str; 7] =
-    ["primary", "master", "standby_leader", "replica", "demoted", "uninitialized", "promoted"];
 
 /// Source: patroni/ha.py, `Ha.touch_member`, 5.0.0.
 const KNOWN_MEMBER_FIELDS: [&str; 19] = [
@@ -64,7 +61,7 @@ pub(crate) fn of_unknown_parts(snapshot: &Snapshot, cluster: &ClusterSnapshot, g
         let subject = format!("the version of Patroni in cluster {}", cluster.name());
         return if are_releases_known { None } else { gap(subject, &parts, PatroniVersion::newest()) };
     };
-    if let Some(dynamic) = cluster.key_json("config") {
+    if let Some(dynamic) = cluster.written_config() {
         parts.extend(unknown_settings(dynamic, Document::Dynamic, release));
     }
     for file in MemberFile::all(snapshot, cluster, given).iter().filter(|file| file.release.is_newer_than_known()) {
@@ -174,9 +171,9 @@ fn unknown_parts_of_members(cluster: &ClusterSnapshot, release: PatroniVersion) 
     let keys: Vec<&Tree> = keys.filter_map(|(_, key)| key.json.as_deref()).collect();
     let published = || keys.iter().copied().chain(cluster.rest.values().filter_map(RestAnswer::body));
 
-    let roles = published().filter_map(|member| member.get("role")?.as_str());
+    let roles = published().filter_map(MemberRole::of);
     let mut parts: Vec<String> =
-        roles.filter(|role| !KNOWN_ROLES.contains(role)).map(|role| format!("the role {role}")).collect();
+        roles.filter(|role| !role.is_published()).map(|role| format!("the role {role}")).collect();
     // Users may invent tags, and Patroni adds its own only in a new series.
     if release.has_known_series() {
         return parts;

@@ -13,6 +13,7 @@ use patrolint_model::cluster::{
     Answers, Cluster, FailoverKey, LocalState, Member, MemberStatus, Raised, Restriction, Silence, SyncKey, Tags,
     site_in,
 };
+use patrolint_model::cluster::{MemberRole, PostgresState, ReplicationState};
 use patrolint_model::command::CommandTarget;
 use patrolint_model::config::global::{GlobalConfig, SupposedSetting};
 use patrolint_model::dcs_key::{DcsKey, RawValue};
@@ -25,7 +26,6 @@ use patrolint_model::version::PatroniVersion;
 
 use crate::assumed::{DOWN, OfMember};
 use crate::lag::Lag;
-use crate::member_states::STREAMING;
 use crate::snapshot::dcs_servers::DcsServers;
 use crate::snapshot::node as evidence;
 use crate::snapshot::node::{Given, Origin, Statement};
@@ -143,7 +143,7 @@ pub struct ReplicationRow {
     /// `application_name`
     pub application_name: String,
     /// `state`
-    pub state: String,
+    pub state: ReplicationState,
     /// `sync_state`
     pub sync_state: String,
 }
@@ -227,7 +227,7 @@ impl World {
                 let (is_down, is_silent) = (is_stated(OfMember::State(DOWN)), is_stated(OfMember::Reachable(false)));
                 let unreached = match (stated.rest, member) {
                     _ if is_down || is_silent => None,
-                    (Some(RestAnswer::Unreachable { reason }), Some((member, key))) => {
+                    (Some(RestAnswer::Unreachable { reason, .. }), Some((member, key))) => {
                         let is_listed = streams(name);
                         let is_gone = snapshot.leader() == Some(name) && snapshot.feeds_nobody();
                         Unreached::judge(reason, member, key, is_listed, &timing).filter(|_| !is_gone)
@@ -239,9 +239,9 @@ impl World {
                     node.local = local_by_key(member.map(|(member, _)| member));
                 }
                 // A key still says "streaming" until the member's next loop.
-                let state = states.get(name).and_then(|it| it.replication_state);
+                let own = states.get(name).and_then(|it| it.streams());
                 if node.streaming == Some(true)
-                    && state.is_some_and(|it| it != STREAMING)
+                    && own == Some(false)
                     && snapshot.assumed.iter().all(|it| it.of_member(name).is_none())
                 {
                     node.streaming = Some(false);
@@ -558,9 +558,9 @@ impl World {
         }
         let timeline = self.nodes.values().filter_map(|node| node.local.timeline).max();
         put("timeline", timeline.map_or(Value::Null, Value::Int));
-        put("state", Value::String("running".into()));
-        put("role", Value::String("replica".into()));
-        put("replication_state", Value::String("streaming".into()));
+        put("state", PostgresState::Running.into());
+        put("role", MemberRole::Replica.into());
+        put("replication_state", ReplicationState::Streaming.into());
         put("xlog_location", Value::Int(bytes));
         let json = Some(supposed(Value::Mapping(fields)));
         let key = DcsKey::new(NOWHERE, String::new(), json);
@@ -738,7 +738,7 @@ fn node(
     let silent = |why: Silence| (MemberStatus::Unreachable(why), None, false);
     let ((status, answer, serves_api), status_origin) = match (rest, member) {
         (Some(RestAnswer::Answered { json, .. }), _) => ((read(json.as_ref()), json.clone(), true), Origin::Rest),
-        (Some(RestAnswer::Unreachable { reason }), _) => (silent(Silence::Failed(reason.clone())), Origin::Rest),
+        (Some(RestAnswer::Unreachable { reason, .. }), _) => (silent(Silence::Failed(reason.clone())), Origin::Rest),
         (None, Some((member, key))) => {
             let answer = answer_by_key(member, key, version.0);
             ((read(Some(&answer)), Some(answer), true), Origin::Assumed)
@@ -753,17 +753,14 @@ fn node(
     };
     // A node that was queried and did not answer counts as dead until it answers.
     local.running &= !matches!(rest, Some(RestAnswer::Unreachable { .. }));
-    let replication_state = json
-        .and_then(|json| json.get("replication_state"))
-        .and_then(Node::as_str)
-        .or_else(|| member.and_then(|member| member.replication_state.as_deref()));
-    let streaming = replication_state.map(|state| state == "streaming");
+    let replication_state = json.and_then(ReplicationState::of).or_else(|| member?.replication_state.clone());
+    let streaming = replication_state.as_ref().map(|state| *state == ReplicationState::Streaming);
     let is_paused = json.and_then(|json| json.at(&["xlog", "paused"])).is_some_and(|node| python::truthy(&node.value));
-    let restores = replication_state == Some("in archive recovery") && !is_paused;
+    let restores = replication_state == Some(ReplicationState::InArchiveRecovery) && !is_paused;
     let published = local.tags.clone();
     let shows_postgresql = status_origin == Origin::Rest && !status.has_failed_query();
     let primary = answer.as_ref().filter(|_| shows_postgresql).map(primary_answer);
-    let is_stopping = answer.as_ref().and_then(|answer| answer.get("state")).and_then(Node::as_str) == Some("stopping");
+    let is_stopping = answer.as_ref().and_then(PostgresState::of) == Some(PostgresState::Stopping);
     let answer = answer.map(Arc::new);
     WorldNode {
         version,
@@ -795,20 +792,22 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
         let key = node(Value::String(name.into()));
         mapping.entries.push(Entry { key, value: node(value), merged: false });
     };
-    let state = member.state.as_deref().unwrap_or("running");
-    let role = match member.role.as_deref() {
+    let state = member.state.clone().unwrap_or(PostgresState::Running);
+    let role = match &member.role {
         // A primary that does not hold the lock yet, or any more, is called so in its key alone.
-        Some("promoted") if version < PatroniVersion::new(4, 0, 0) => "master",
-        Some("promoted") => "primary",
-        role => role.unwrap_or("replica"),
+        Some(MemberRole::Promoted) if version < PatroniVersion::new(4, 0, 0) => MemberRole::Master,
+        Some(MemberRole::Promoted) => MemberRole::Primary,
+        role => role.clone().unwrap_or(MemberRole::Replica),
     };
-    put(&mut answer, "state", Value::String(state.into()));
-    put(&mut answer, "role", Value::String(role.into()));
-    if state == "running" || matches!(state, "restarting" | "starting") && member.lsn.is_some() {
+    put(&mut answer, "state", state.clone().into());
+    put(&mut answer, "role", role.clone().into());
+    if state == PostgresState::Running || (state.has_postmaster() && member.lsn.is_some()) {
         let mut wal = Mapping::default();
         match role {
             // That a primary has a position makes it one; nobody reads which.
-            "master" | "primary" => put(&mut wal, "location", Value::Int(member.lsn.unwrap_or(0).max(1))),
+            MemberRole::Master | MemberRole::Primary => {
+                put(&mut wal, "location", Value::Int(member.lsn.unwrap_or(0).max(1)))
+            }
             _ => {
                 let received = member.lsn.unwrap_or(0);
                 let replayed = key.json.as_deref().and_then(|json| python::int(&json.get("replay_lsn")?.value));
@@ -831,12 +830,12 @@ fn answer_by_key(member: &Member, key: &DcsKey, version: PatroniVersion) -> Node
 }
 
 fn local_by_key(member: Option<&Member>) -> LocalState {
-    let state = member.and_then(|member| member.state.as_deref()).unwrap_or("running");
-    let role = member.and_then(|member| member.role.as_deref());
+    let state = member.and_then(|member| member.state.clone()).unwrap_or(PostgresState::Running);
+    let role = member.and_then(|member| member.role.clone());
     LocalState {
-        running: member.is_some() && matches!(state, "running" | "starting" | "restarting"),
-        starting: state == "starting",
-        primary: matches!(role, Some("master" | "primary" | "promoted")),
+        running: member.is_some() && state.has_postmaster(),
+        starting: state == PostgresState::Starting,
+        primary: matches!(role, Some(MemberRole::Master | MemberRole::Primary | MemberRole::Promoted)),
         timeline: member.and_then(|member| member.timeline),
         lsn: member.and_then(|member| member.lsn).unwrap_or(0),
         watchdog_healthy: true,
@@ -845,16 +844,16 @@ fn local_by_key(member: Option<&Member>) -> LocalState {
         server_version: None,
         tags: published(member.map(|member| &member.tags)),
         site: member.and_then(|member| member.site.clone()),
-        follows_source: role == Some("standby_leader"),
+        follows_source: role == Some(MemberRole::StandbyLeader),
     }
 }
 
 fn local_by_rest(json: &Node, status: &MemberStatus) -> LocalState {
-    let state = json.get("state").and_then(Node::as_str).unwrap_or("running");
+    let state = PostgresState::of(json).unwrap_or(PostgresState::Running);
     let int = |node: Option<&Node>| node.and_then(|node| python::int(&node.value));
     let wal = json.get("wal").filter(|node| python::truthy(&node.value)).or_else(|| json.get("xlog"));
     let written = int(wal.and_then(|wal| wal.get("location")));
-    let role = json.get("role").and_then(Node::as_str);
+    let role = MemberRole::of(json);
     let (tags, watchdog_failed) = match status {
         MemberStatus::Reachable { tags, watchdog_failed, .. } => (published(Some(tags)), *watchdog_failed),
         MemberStatus::Unreachable(_) => {
@@ -863,9 +862,10 @@ fn local_by_rest(json: &Node, status: &MemberStatus) -> LocalState {
         }
     };
     LocalState {
-        running: matches!(state, "running" | "starting" | "restarting"),
-        starting: state == "starting",
-        primary: state == "running" && (written.is_some() || matches!(role, Some("master" | "primary"))),
+        running: state.has_postmaster(),
+        starting: state == PostgresState::Starting,
+        primary: state == PostgresState::Running
+            && (written.is_some() || role.as_ref().is_some_and(MemberRole::is_primary)),
         timeline: int(json.get("timeline")).filter(|timeline| *timeline != 0),
         lsn: written.unwrap_or_else(|| status.wal_position()),
         watchdog_healthy: !watchdog_failed,
@@ -874,7 +874,7 @@ fn local_by_rest(json: &Node, status: &MemberStatus) -> LocalState {
         server_version: int(json.get("server_version")).and_then(|version| u32::try_from(version).ok()),
         tags,
         site: site_in(json.get("site")),
-        follows_source: role == Some("standby_leader"),
+        follows_source: role == Some(MemberRole::StandbyLeader),
     }
 }
 
@@ -894,7 +894,7 @@ fn primary_answer(json: &Node) -> PrimaryAnswer {
         let text = |field: &str| row.get(field).and_then(Node::as_str).unwrap_or_default().to_owned();
         ReplicationRow {
             application_name: text("application_name"),
-            state: text("state"),
+            state: ReplicationState::of_row(row).unwrap_or_default(),
             sync_state: text("sync_state"),
         }
     };
@@ -908,6 +908,6 @@ fn primary_answer(json: &Node) -> PrimaryAnswer {
 
 /// The names, in lower case, that the leader's REST answer lists as streaming from it; `None` without such a list.
 fn streaming_from(leading: &PrimaryAnswer) -> Option<BTreeSet<String>> {
-    let rows = leading.replication.as_ref()?.iter().filter(|row| row.state == "streaming");
+    let rows = leading.replication.as_ref()?.iter().filter(|row| row.state == ReplicationState::Streaming);
     Some(rows.map(|row| row.application_name.to_ascii_lowercase()).collect())
 }

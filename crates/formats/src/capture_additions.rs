@@ -17,6 +17,9 @@ pub const LEFT_OUT: &str = "LEFT-OUT.txt";
 /// The reason in [`LEFT_OUT`] or [`LogSource`] for a file that a diagnosis does not need.
 pub const NOT_A_LOG: &str = "it is not a log";
 
+/// The reason in [`LEFT_OUT`] for a hidden file.
+pub const HIDDEN: &str = "it is hidden";
+
 /// `dcs/key-history.json`: the values that the keys of one cluster have had, with their secrets hidden.
 #[derive(Clone, Debug, Default, Deserialize, Serialize)]
 pub struct KeyHistory {
@@ -84,6 +87,11 @@ pub fn read<T: DeserializeOwned>(mark: &str, bytes: &[u8]) -> Option<T> {
         return None;
     }
     serde_json::from_slice(bytes).ok()
+}
+
+/// Whether a reason in [`LEFT_OUT`] means that no log is missing. These two reasons are a part of the format.
+pub fn is_harmless_omission(reason: &str) -> bool {
+    reason == NOT_A_LOG || reason == HIDDEN
 }
 
 /// Each line of [`LEFT_OUT`] as what is missing and why; `None`: it is another file.

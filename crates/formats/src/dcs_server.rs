@@ -34,13 +34,3 @@ pub struct DcsServer {
     /// Whether it has no vote, like a learner of etcd, an observer of ZooKeeper or a non-voter of Consul. It counts for no majority.
     pub is_learner: bool,
 }
-
-/// Whether a request failed because the server wants the client certificate that patrolint withheld from it. The server is up then.
-///
-/// It reads the reason in words, because that is all that a capture keeps. With TLS 1.3 the server refuses after the handshake, and
-/// its alert is often lost when it closes the connection.
-pub fn is_certificate_refusal(reason: &str) -> bool {
-    const REFUSALS: [&str; 6] = ["alert", "reset", "broken pipe", "closed", "close_notify", "eof"];
-    let Some((cause, _)) = reason.split_once("(queried without the client certificate") else { return false };
-    REFUSALS.iter().any(|refusal| cause.contains(refusal))
-}

@@ -59,9 +59,6 @@ pub enum Form {
     Native,
 }
 
-/// How the doubt about keys begins that one server gave without a majority. Captures contain it, so it must not change.
-pub const UNCONFIRMED: &str = "no majority of its servers confirmed it";
-
 /// Keys of a DCS, not yet separated by cluster.
 #[derive(Clone, Debug)]
 pub struct KeyDump {
@@ -80,6 +77,8 @@ pub struct KeyDump {
     pub shown: BTreeMap<String, BTreeSet<String>>,
     /// Why the data may be stale or inconsistent, in words.
     pub doubts: Vec<String>,
+    /// Whether one server gave the keys without a majority.
+    pub is_unconfirmed: bool,
 }
 
 /// One key of a [`KeyDump`].
@@ -141,6 +140,7 @@ impl KeyDump {
             incomplete: None,
             shown: BTreeMap::new(),
             doubts: Vec::new(),
+            is_unconfirmed: false,
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! [`input`] reads files, directories, archives and standard input, and is the only part that touches the disk. [`forms`]
 //! recognises each text, for example as a dump of etcd or a table of patronictl, and parses it. [`log`] splits a log into
-//! messages. [`format_version`] migrates the files that patrolint has stored.
+//! messages. [`stored`] migrates the files that patrolint has stored.
 //!
 //! It must not drop anything in silence: a file that is not read or not understood comes out with the reason.
 
@@ -16,7 +16,6 @@ pub mod dcs_server;
 pub mod deployment;
 pub mod dump;
 pub mod fleet;
-pub mod format_version;
 pub mod forms;
 pub mod haproxy;
 pub mod input;
@@ -34,6 +33,7 @@ pub mod purpose;
 pub mod release_mentions;
 pub mod sentence;
 pub mod shell_commands;
+pub mod stored;
 pub mod substitution;
 pub mod table;
 pub mod template;

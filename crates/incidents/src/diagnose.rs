@@ -9,7 +9,7 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_formats::log::{LogLevel, Program};
 use patrolint_lint::advice::guard::Guard;
-use patrolint_lint::analysis::Analysis;
+use patrolint_lint::analysis::{Analysis, Criteria};
 use patrolint_lint::check;
 use patrolint_logs::material::Material;
 use patrolint_logs::message::catalogue::EventClass;
@@ -37,27 +37,32 @@ use crate::ticket::facts::Facts;
 use crate::ticket::{Ticket, possible_bugs};
 use crate::{causes, diagnosis, present};
 
-/// Uses up the logs, and keeps their ongoing incidents for the other questions. `facts` are those that the user has stated.
-pub fn take_diagnosis(
-    analysis: &mut Analysis,
+/// The last stage of loading. It uses up the logs, and returns an analysis that has their ongoing incidents for the other questions.
+/// `facts` are those that the user has stated.
+pub fn diagnose_logs(
+    analysis: Analysis,
     pages: Option<&CausePages>,
     facts: &[Assumed],
-) -> diagnosis::report::Report {
+) -> (Analysis, diagnosis::report::Report) {
     let pages = &pages.cloned().unwrap_or_else(CausePages::builtin);
-    let with_logs = analysis.snapshot.clusters.iter().filter(|cluster| cluster.logs.is_some()).count();
-    if 1 < analysis.snapshot.logs.len() + with_logs || 0 < with_logs && 1 < analysis.snapshot.clusters.len() {
-        return diagnose_each_cluster(analysis, pages, facts);
+    let (mut snapshot, criteria) = analysis.into_parts();
+    let with_logs = snapshot.clusters.iter().filter(|cluster| cluster.logs.is_some()).count();
+    if 1 < snapshot.logs.len() + with_logs || (0 < with_logs && 1 < snapshot.clusters.len()) {
+        return diagnose_each_cluster(snapshot, criteria, pages, facts);
     }
-    let own = analysis.snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
-    let material = own.map(|logs| *logs).or_else(|| analysis.snapshot.logs.pop());
-    let mut material = material.unwrap_or_default();
-    material.files.clone_from(&analysis.snapshot.log_files);
-    diagnose_one(analysis, material, pages, facts)
+    let own = snapshot.clusters.first_mut().and_then(|cluster| cluster.logs.take());
+    let mut material = own.map(|logs| *logs).or_else(|| snapshot.logs.pop()).unwrap_or_default();
+    material.files.clone_from(&snapshot.log_files);
+    diagnose_one(snapshot, criteria, material, pages, facts)
 }
 
 /// Shows the engine one cluster at a time, so that no event of one explains or ends an incident of another.
-fn diagnose_each_cluster(analysis: &mut Analysis, pages: &CausePages, facts: &[Assumed]) -> diagnosis::report::Report {
-    let mut snapshot = std::mem::take(&mut analysis.snapshot);
+fn diagnose_each_cluster(
+    mut snapshot: Snapshot,
+    criteria: Criteria,
+    pages: &CausePages,
+    facts: &[Assumed],
+) -> (Analysis, diagnosis::report::Report) {
     let (mut all, mut reports) = (BTreeMap::new(), Vec::new());
     let mut parts =
         Vec::from_iter(snapshot.clusters.drain(..).map(|mut it| (it.logs.take().map(|logs| *logs), Some(it))));
@@ -83,37 +88,36 @@ fn diagnose_each_cluster(analysis: &mut Analysis, pages: &CausePages, facts: &[A
         snapshot.configurations =
             configurations.iter().filter(|it| it.scope.is_none() || it.scope.as_ref() == scope).cloned().collect();
         snapshot.clusters = Vec::from_iter(cluster);
-        let mut part =
-            Analysis::new(snapshot, analysis.given).with_settings(analysis.settings.clone()).with_rules_of(analysis);
-        let mut report = diagnose_one(&mut part, logs, pages, facts);
+        let (part, mut report) = diagnose_one(snapshot, criteria.clone(), logs, pages, facts);
         files = std::mem::take(&mut report.diagnosis.material.files);
         reports.push(report);
-        snapshot = part.snapshot;
+        snapshot = part.into_parts().0;
         all.insert(position, snapshot.clusters.pop());
     }
-    analysis.snapshot = Snapshot { clusters: all.into_values().flatten().collect(), configurations, ..snapshot };
-    diagnosis::report::Report::of_clusters(reports, files)
+    let snapshot = Snapshot { clusters: all.into_values().flatten().collect(), configurations, ..snapshot };
+    (criteria.analyse(snapshot), diagnosis::report::Report::of_clusters(reports, files))
 }
 
 fn diagnose_one(
-    analysis: &mut Analysis,
+    mut loaded: Snapshot,
+    criteria: Criteria,
     material: Material,
     pages: &CausePages,
     facts: &[Assumed],
-) -> diagnosis::report::Report {
-    let lines = std::mem::take(&mut analysis.snapshot.other_lines);
+) -> (Analysis, diagnosis::report::Report) {
+    let lines = std::mem::take(&mut loaded.other_lines);
     let mut ticket = Ticket::of(&lines, &material.files);
     let session = Session::of(lines);
-    let (snapshot, additions, registry) = (&analysis.snapshot, &analysis.snapshot.additions, analysis.registry());
+    let (snapshot, additions, registry) = (&loaded, &loaded.additions, &*criteria.registry);
     let cluster = snapshot.clusters.first().filter(|_| snapshot.clusters.len() == 1);
     ticket.key_changes = cluster.map(|cluster| additions.key_changes(cluster)).unwrap_or_default();
     let mut left_out = Vec::from_iter(session.left_out());
-    let known = Facts::collect(cluster, &material.timeline.events, &snapshot.mentioned_releases, analysis.given);
-    let given = Given { patroni: analysis.given.patroni.or(known.stated), ..analysis.given };
+    let known = Facts::collect(cluster, &material.timeline.events, &snapshot.mentioned_releases, criteria.given);
+    let given = Given { patroni: criteria.given.patroni.or(known.stated), ..criteria.given };
     let undated = UndatedLines::of(&material.timeline.events);
     let (mut diagnosis, refused) = Diagnosis::of(material, session, &known);
     left_out.extend(diagnosis.keep_first_causes());
-    let check::Report { findings: problems, voided, .. } = analysis.check();
+    let check::Report { findings: problems, voided, .. } = criteria.check(snapshot);
     let releases = Vec::from_iter(known.all_releases());
     let mut mistakes = mistakes_in_settings(registry, &problems);
     // A ticket has snippets, which lack keys and are no YAML together.
@@ -132,22 +136,23 @@ fn diagnose_one(
         !told.any(|(code, subject)| *code == finding.code && *subject == finding.subject)
     });
     let is_observed =
-        !ticket.has_prose && present::end_incidents(snapshot, analysis.given, &diagnosis, &mut explanations, &problems);
+        !ticket.has_prose && present::end_incidents(snapshot, criteria.given, &diagnosis, &mut explanations, &problems);
     if snapshot.clusters.iter().any(ClusterSnapshot::has_own_state) {
         present::confirm_incidents(&diagnosis.incidents, &mut explanations, &problems);
     }
     let mut passing = Vec::new();
     if let Some(failures) = diagnosis.failures_of_state(&explanations, snapshot, &problems) {
-        left_out.extend(diagnosis.add_states(&failures.0, &explanations, snapshot, analysis.given, is_observed));
+        left_out.extend(diagnosis.add_states(&failures.0, &explanations, snapshot, criteria.given, is_observed));
         passing = failures.1;
     }
-    refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, analysis.given);
-    let failed_request = cluster.and_then(|it| failed_request(analysis, it, &diagnosis, &explanations, &refused));
+    refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, criteria.given);
+    let failed_request =
+        cluster.and_then(|it| failed_request(snapshot, criteria.given, it, &diagnosis, &explanations, &refused));
     if let Some(cluster) = cluster {
         check_fixes(&Guard::new(cluster, voided.iter().cloned()), &mut explanations);
     }
-    analysis.snapshot.clusters.iter_mut().for_each(|cluster| cluster.is_present_observed = is_observed);
-    let snapshot = &analysis.snapshot;
+    loaded.clusters.iter_mut().for_each(|cluster| cluster.is_present_observed = is_observed);
+    let snapshot = &loaded;
     let (mut report, more_faults) = diagnosis::report::Report::with_explanations(diagnosis, explanations, pages, facts);
     report.findings = mistakes;
     report.is_state_broken = voided.iter().any(|it| it.is_broken_now());
@@ -182,7 +187,7 @@ fn diagnose_one(
     let has_output = report.diagnosis.incidents.iter().any(|it| it.time.is_some() || it.is_requested());
     if snapshot.is_for_diagnosis && ticket.has_prose && !has_state && !has_output && !report.has_cause() {
         let releases = given.patroni.map_or_else(|| snapshot.mentioned_releases.clone(), |release| [release].into());
-        report.possible_bugs = possible_bugs::find(analysis.registry().rules(), &ticket.described, &releases);
+        report.possible_bugs = possible_bugs::find(criteria.registry.rules(), &ticket.described, &releases);
     }
     report.coverage.add_gaps(unanswered(&report, &ticket, snapshot));
     report.coverage.add_gaps(nothing_to_diagnose(&report, snapshot));
@@ -197,32 +202,31 @@ fn diagnose_one(
     for (incident, explanation) in report.diagnosis.incidents.iter_mut().zip(&mut report.explanations) {
         undated.remove_times(incident, explanation);
     }
-    if let [cluster] = analysis.snapshot.clusters.as_mut_slice() {
+    if let [cluster] = loaded.clusters.as_mut_slice() {
         keep_conclusions(cluster, &report, &voided, open_end);
         cluster.gaps.extend(failed_request);
     }
-    if is_observed && analysis.snapshot.is_for_diagnosis {
-        report.present = status_of(analysis, &analysis.check()).ok().map(Arc::new);
+    let analysis = criteria.analyse(loaded);
+    if is_observed && analysis.snapshot().is_for_diagnosis {
+        report.present = status_of(&analysis, &analysis.check()).ok().map(Arc::new);
     }
-    report
+    (analysis, report)
 }
 
 /// What the user states can be the missing reason, or a change that did not exist when the request was made. So both states are tried.
 fn failed_request(
-    analysis: &Analysis,
+    snapshot: &Snapshot,
+    given: Given,
     cluster: &ClusterSnapshot,
     diagnosis: &Diagnosis,
     explanations: &[Explanation],
     refused: &[RefusedRequest],
 ) -> Option<Unknown> {
     let unknown = unknowns::of_request(cluster, &diagnosis.incidents, explanations)?;
-    if analysis.given.patroni.is_some() || !cluster.assumed.is_empty() {
-        let recorded = analysis.snapshot.before_assumptions.as_deref().unwrap_or(cluster);
-        let search = Search {
-            cluster: Some(recorded),
-            mentioned: &analysis.snapshot.mentioned_releases,
-            given: Given::default(),
-        };
+    if given.patroni.is_some() || !cluster.assumed.is_empty() {
+        let recorded = snapshot.before_assumptions.as_deref().unwrap_or(cluster);
+        let search =
+            Search { cluster: Some(recorded), mentioned: &snapshot.mentioned_releases, given: Given::default() };
         let (mut diagnosis, mut explanations) = (diagnosis.clone(), explanations.to_vec());
         refusal::explain_on(&mut diagnosis, &mut explanations, refused, search);
         unknowns::of_request(recorded, &diagnosis.incidents, &explanations)?;

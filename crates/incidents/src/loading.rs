@@ -3,15 +3,15 @@
 use patrolint_evidence::assemble::{LoadOptions, SnapshotError};
 use patrolint_evidence::snapshot::Snapshot;
 use patrolint_evidence::snapshot::node::Given;
-use patrolint_formats::format_version::NewerFormat;
 use patrolint_formats::forms::problem::Problem as InputProblem;
 use patrolint_formats::input::RawFile;
+use patrolint_formats::stored::NewerFormat;
 use patrolint_lint::analysis::{Analysis, AnalysisError, File, Options};
 use patrolint_logs::options::LogOptions;
 use patrolint_model::bounds::Budget;
 
 use crate::causes::pages::CausePages;
-use crate::diagnose::take_diagnosis;
+use crate::diagnose::diagnose_logs;
 use crate::diagnosis;
 use crate::diagnosis::session::Session;
 use crate::history::tracks::logged_streams;
@@ -35,9 +35,8 @@ pub fn analyse(snapshot: Snapshot, given: Given) -> Analysis {
 /// The analysis of a snapshot with other cause pages than the built-in ones.
 pub fn analyse_with_causes(mut snapshot: Snapshot, given: Given, causes: Option<&CausePages>) -> Analysis {
     snapshot.drop_overridden_pins(given);
-    let mut analysis = Analysis::new(snapshot, given);
-    read_logs(&mut analysis, causes);
-    analysis
+    note_logged_facts(&mut snapshot);
+    if snapshot.is_for_diagnosis { Analysis::new(snapshot, given) } else { with_conclusions(snapshot, given, causes) }
 }
 
 /// Loads an input with all lines of its logs.
@@ -57,30 +56,31 @@ pub fn load_with_logs(
     Ok(analyse(snapshot, options.given))
 }
 
-/// Diagnoses the logs and the pasted requests for the other questions, unless the caller will ask for the diagnosis.
-pub(crate) fn read_logs(analysis: &mut Analysis, pages: Option<&CausePages>) {
-    let snapshot = &mut analysis.snapshot;
+fn note_logged_facts(snapshot: &mut Snapshot) {
     for cluster in &mut snapshot.clusters {
         let Some(logs) = &cluster.logs else { continue };
         cluster.failed_promotions.extend(logs.terms.failures());
         cluster.logged_streams.extend(logged_streams(&logs.timeline));
     }
-    if snapshot.is_for_diagnosis {
-        return;
-    }
-    snapshot.has_unanswered_description = is_described(snapshot);
+}
+
+/// Diagnoses the logs and the pasted requests for the other questions.
+fn with_conclusions(mut snapshot: Snapshot, given: Given, pages: Option<&CausePages>) -> Analysis {
+    snapshot.has_unanswered_description = is_described(&snapshot);
     // A request does not always name its cluster.
     snapshot.other_lines.retain(|_| snapshot.clusters.len() == 1);
     let files = snapshot.clusters.iter().find_map(|cluster| Some(cluster.logs.as_ref()?.files.clone()));
     if files.is_none() && Session::of(snapshot.other_lines.clone()).tried.is_empty() {
-        return;
+        return Analysis::new(snapshot, given);
     }
     // The files of pasted text come after those of the logs.
     let files = files.unwrap_or_default();
     snapshot.other_lines.iter_mut().for_each(|(place, _)| place.file += files.len());
     snapshot.log_files.splice(..0, files);
-    let has_incident = !take_diagnosis(analysis, pages, &[]).diagnosis.incidents.is_empty();
-    analysis.snapshot.has_unanswered_description &= !has_incident;
+    let (analysis, report) = diagnose_logs(Analysis::new(snapshot, given), pages, &[]);
+    let (mut snapshot, criteria) = analysis.into_parts();
+    snapshot.has_unanswered_description &= report.diagnosis.incidents.is_empty();
+    criteria.analyse(snapshot)
 }
 
 /// Finds what went wrong in logs, pasted sessions and tables, and why.
@@ -90,7 +90,7 @@ pub fn diagnose(
     logs: LogOptions,
 ) -> Result<diagnosis::report::Report, AnalysisError> {
     let files = files.into_iter().map(|File(file)| file).collect();
-    Ok(take_diagnosis(&mut load_with_logs(files, logs, &options, Budget::default())?, None, &[]))
+    Ok(diagnose_logs(load_with_logs(files, logs, &options, Budget::default())?, None, &[]).1)
 }
 
 /// A README only counts if it is the whole input, so a file without pasted lines matters, too.

@@ -279,8 +279,8 @@ impl UpgradeFacts<'_> {
 }
 
 fn has_logical_slots_before_postgres_11(facts: &UpgradeFacts<'_>) -> Option<bool> {
-    let slots = facts.cluster.key_json("config")?.get("slots");
-    if !slots.is_some_and(|slots| slots.entries().any(|slot| slot.value.get("plugin").is_some())) {
+    let slots = facts.cluster.global_config()?.slots?;
+    if !slots.logical.is_ok_and(|names| !names.is_empty()) {
         return Some(false);
     }
     Some(facts.postgres_major? < 11)
@@ -295,7 +295,7 @@ fn lacks_client_certificate(file: &Node) -> bool {
 
 fn has_callbacks(facts: &UpgradeFacts<'_>) -> Option<bool> {
     let has_any = |root: &Node| root.at(&["postgresql", "callbacks"]).is_some_and(|it| python::truthy(&it.value));
-    if facts.cluster.key_json("config").is_some_and(has_any) {
+    if facts.cluster.written_config().is_some_and(has_any) {
         return Some(true);
     }
     facts.in_any_file(has_any)

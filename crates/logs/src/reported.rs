@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use patrolint_formats::log::Stamp;
+use patrolint_model::cluster::MemberRole;
 
 /// What a member reports at its REST API.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -44,7 +45,7 @@ impl Reported {
             scope: text("/patroni/scope"),
             site: text("/site"),
             version: text("/patroni/version"),
-            is_primary: text("/role").is_some_and(|role| matches!(role.as_str(), "master" | "primary")),
+            is_primary: text("/role").is_some_and(|role| MemberRole::named(&role).is_primary()),
             is_lasting_replica: times.is_some_and(|(started, replayed)| started < replayed),
             timeline: int("/timeline"),
             nofailover: truth("/tags/nofailover").unwrap_or(priority),

@@ -128,7 +128,7 @@ pub(crate) fn changes_in(mut arguments: &str) -> (Vec<(String, String)>, &str) {
             is_quoted ^= letter == '\'';
             !is_quoted && letter.is_whitespace()
         });
-        let word = text[..end.unwrap_or(text.len())].trim_end_matches([',', ';', '.', ')', '`']);
+        let word = text[..end.unwrap_or(text.len())].trim_end_matches(';');
         let Some((setting, value)) = word.split_once('=') else { return (changes, arguments) };
         changes.push((format!("{prefix}{}", setting.replace('\'', "")), value.replace('\'', "")));
         arguments = &text[word.len()..];

@@ -14,37 +14,56 @@ pub(crate) const PROBE_VERSION: u32 = 1;
 /// How every line of a probe begins.
 pub const LINE_START: &str = "{\"patrolint_probe\":";
 
-/// The section whose error means that nothing at all could be read.
-pub const CONNECTION: &str = "connection";
+/// The section under which a failed login is stored.
+const CONNECTION: &str = "connection";
 
 /// The tool probe with the `results` of the replication logins that a `member` has tried at the others, by their names.
 pub const REPLICA_LOGINS: &str = "replica_logins";
 
+/// Why nothing at all could be read from a server.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FailedLogin {
+    /// What the failure shows about the server.
+    pub kind: LoginFailure,
+    /// The cause, for people.
+    pub reason: String,
+}
+
 /// What a failed login shows about the server.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
 pub enum LoginFailure {
     /// It gave no answer, or nothing listens there.
     Silence,
     /// It runs, and has no free connection.
     NoRoom,
-    /// It runs, and wants other credentials.
+    /// It runs, and refuses every client because it is starting or shutting down.
+    NotReady,
+    /// It runs, and refuses the password.
+    Password,
+    /// It runs, and wants another role, another host, or a password that it did not get.
     Credentials,
     /// Any other failure.
+    #[serde(other)]
     Other,
 }
 
+impl FailedLogin {
+    /// The reason must not contain a secret.
+    pub fn new(kind: LoginFailure, reason: impl Into<String>) -> Self {
+        Self { kind, reason: reason.into() }
+    }
+}
+
 impl LoginFailure {
-    /// Reads the error that a probe stores under [`CONNECTION`].
-    pub fn of(stored: &str) -> Self {
-        let begins = |texts: &[&str]| texts.iter().any(|text| stored.starts_with(text));
-        match () {
-            () if begins(&["no answer within", "cannot connect"]) => Self::Silence,
-            () if begins(&["it has no free connection"]) => Self::NoRoom,
-            () if begins(&["the address is not trusted", "it asks for", "it refuses", "pg_hba.conf"]) => {
-                Self::Credentials
-            }
-            () => Self::Other,
-        }
+    /// Whether the server has answered, and so runs.
+    pub fn shows_server(self) -> bool {
+        !matches!(self, Self::Silence | Self::Other)
+    }
+
+    /// Whether the server turns away every client, whatever its credentials are.
+    pub fn concerns_all_clients(self) -> bool {
+        matches!(self, Self::NoRoom | Self::NotReady)
     }
 }
 
@@ -73,6 +92,8 @@ pub struct Probe {
     pub sections: Map<String, Value>,
     /// The sections that could not be read, each with the reason.
     pub errors: BTreeMap<String, String>,
+    /// Why no section could be read.
+    pub failed_login: Option<FailedLogin>,
 }
 
 /// Why a text is no usable probe.
@@ -99,6 +120,9 @@ struct Line {
     value: Value,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     error: Option<String>,
+    /// Only in the line of a failed login. Earlier releases did not write it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    failure: Option<LoginFailure>,
 }
 
 impl Probe {
@@ -107,9 +131,15 @@ impl Probe {
         Self::of_tool("unread", serde_json::json!({"what": what, "reason": reason}))
     }
 
+    /// The same for the host of a member.
+    pub fn of_unread_host(member: &str, reason: &str) -> Self {
+        let what = format!("the host of {member}");
+        Self::of_tool("unread", serde_json::json!({"what": what, "host_of": member, "reason": reason}))
+    }
+
     /// A probe without sections.
     pub fn new(layer: ProbeLayer) -> Self {
-        Self { layer, scope: None, member: None, sections: Map::new(), errors: BTreeMap::new() }
+        Self { layer, scope: None, member: None, sections: Map::new(), errors: BTreeMap::new(), failed_login: None }
     }
 
     /// The probe of another program; `facts` is an object.
@@ -153,23 +183,35 @@ impl Probe {
 
     /// The probe as a file.
     pub fn to_lines(&self) -> String {
-        let line = |section: &String, value: Value, error: Option<String>| {
-            let (layer, scope, member) = (self.layer, self.scope.clone(), self.member.clone());
-            let line =
-                Line { patrolint_probe: PROBE_VERSION, layer, scope, member, section: section.clone(), value, error };
-            serde_json::to_string(&line).expect("a tree of JSON can be written") + "\n"
+        let line = |section: &str| Line {
+            patrolint_probe: PROBE_VERSION,
+            layer: self.layer,
+            scope: self.scope.clone(),
+            member: self.member.clone(),
+            section: section.to_owned(),
+            value: Value::Null,
+            error: None,
+            failure: None,
         };
-        let values = self.sections.iter().map(|(section, value)| line(section, value.clone(), None));
-        let errors = self.errors.iter().map(|(section, reason)| line(section, Value::Null, Some(reason.clone())));
-        values.chain(errors).collect()
+        let values = self.sections.iter().map(|(section, value)| Line { value: value.clone(), ..line(section) });
+        let errors = self.errors.iter().map(|(section, reason)| Line { error: Some(reason.clone()), ..line(section) });
+        let login = self.failed_login.iter().map(|login| Line {
+            error: Some(login.reason.clone()),
+            failure: Some(login.kind),
+            ..line(CONNECTION)
+        });
+        let lines = values.chain(errors).chain(login);
+        lines.map(|line| serde_json::to_string(&line).expect("a tree of JSON can be written") + "\n").collect()
     }
 
     /// The probes in a text. Other lines, such as psql's messages, are passed over.
     ///
+    /// `migrate` gives the kind of a failed login that an earlier release has stored with its reason alone.
+    ///
     /// # Errors
     ///
     /// A line of a probe is damaged, or of a newer format.
-    pub fn read_all(text: &str) -> Result<Vec<Self>, ProbeError> {
+    pub fn read_all(text: &str, migrate: fn(&str) -> LoginFailure) -> Result<Vec<Self>, ProbeError> {
         let mut probes: Vec<Self> = Vec::new();
         for (index, text) in text.lines().enumerate() {
             let Some(start) = text.find(LINE_START) else { continue };
@@ -183,6 +225,10 @@ impl Probe {
                 .pop_if(|last| (last.layer, &last.member) == (line.layer, &member) && !last.ends_before(&line.section))
                 .unwrap_or_else(|| Self { scope: line.scope, member, ..Self::new(line.layer) });
             match line.error {
+                Some(reason) if line.section == CONNECTION => {
+                    let kind = line.failure.unwrap_or_else(|| migrate(&reason));
+                    probe.failed_login = Some(FailedLogin { kind, reason });
+                }
                 Some(reason) => probe.add_error(&line.section, reason),
                 None => probe.add(&line.section, line.value),
             }

@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use crate::action::ActionKind;
 use crate::claim::Claim;
-use crate::command::Command;
+use crate::command::{Command, CommandLine};
 use crate::condition::HealthQuestion;
 use crate::guarantee::Guarantee;
 use crate::severity::{Confidence, Severity};
 use crate::syntax::edit::Fix;
 use crate::syntax::tree::Span;
 use crate::traits::Trait;
+use crate::version::PatroniVersion;
 
 /// What is wrong, where, and what to do. People read its texts, and code reads the other fields.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -37,9 +38,8 @@ pub struct Problem {
     pub fix: Option<Fix>,
     /// The finding that this one follows from, if any.
     pub caused_by: Option<Cause>,
-    /// The releases of Patroni in use that have this known bug, when nothing in the input shows the event at which it bites;
-    /// `2.1.1`, `2.1.1 and 2.1.2`.
-    pub latent_in: Option<String>,
+    /// The releases of Patroni in use that have this known bug, when nothing in the input shows the event at which it bites.
+    pub latent_in: Option<Vec<PatroniVersion>>,
     /// The namespace, the scope and the Citus group.
     pub cluster: Option<(String, String, Option<u32>)>,
     /// The member concerned.
@@ -56,16 +56,14 @@ pub struct Problem {
     pub denies: Option<HealthQuestion>,
     /// Whether it is an incident in the logs, and no finding of a rule.
     pub is_logged: bool,
-    /// The command that belongs to the help of such an incident.
-    pub repair: Option<String>,
     /// The claims that its page speaks against.
     pub against: Vec<Claim>,
     /// Whether the page calls it an error, whatever severity the user gives it.
     pub is_error: bool,
     /// Whether it is about the present state of a process, which a restart can change.
     pub is_transient: bool,
-    /// The commands in its advice.
-    pub commands: Vec<Command>,
+    /// The command lines in its help and its notes. That of an incident follows its help.
+    pub command_lines: Vec<CommandLine>,
     /// What its advice does in words.
     pub instructions: Vec<ActionKind>,
     /// Those of its page.
@@ -81,6 +79,11 @@ impl Problem {
     /// Its member, and the other names that it is about.
     pub fn names(&self) -> impl Iterator<Item = &String> {
         self.member.iter().chain(&self.subject)
+    }
+
+    /// The commands in its advice.
+    pub fn commands(&self) -> impl Iterator<Item = &Command> {
+        self.command_lines.iter().flat_map(CommandLine::commands)
     }
 
     /// Whether its page declares this trait.

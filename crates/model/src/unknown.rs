@@ -1,5 +1,6 @@
 //! What the input leaves open. Every reader can report it, and it prevents an all-clear.
 
+use std::collections::HashSet;
 use std::fmt;
 
 /// Something that matters, and is not known. JSON calls it a gap.
@@ -18,6 +19,8 @@ pub struct Unknown {
 pub enum About {
     /// A file, a server or a test, by its name.
     Named(String),
+    /// The host of this member.
+    Host(String),
     /// All logs.
     Logs,
     /// The logs of one member or cluster.
@@ -91,6 +94,13 @@ impl Unknown {
     }
 }
 
+impl About {
+    /// Whether it is one of these files.
+    pub fn is_one_of(&self, files: &HashSet<&str>) -> bool {
+        matches!(self, Self::Named(name) | Self::Log(name) if files.contains(name.as_str()))
+    }
+}
+
 impl<T: Into<String>> From<T> for About {
     fn from(name: T) -> Self {
         Self::Named(name.into())
@@ -101,6 +111,7 @@ impl fmt::Display for About {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Named(name) | Self::Log(name) | Self::Rule { code: name, .. } => out.write_str(name),
+            Self::Host(member) => write!(out, "the host of {member}"),
             Self::Logs => out.write_str("the logs"),
             Self::LogsOf(name) => write!(out, "the logs of {name}"),
             Self::State => out.write_str("the cluster state"),

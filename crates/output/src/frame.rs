@@ -1,6 +1,6 @@
 //! What surrounds every report for people: the verdict above it, and the coverage below.
 
-use patrolint_answer::coverage::{UNKNOWN_RELEASE, add_to_document, words};
+use patrolint_answer::coverage::{add_to_document, words};
 use patrolint_answer::document::Document;
 use patrolint_answer::document::front_page::FrontPage;
 use patrolint_answer::document::terminal::Detail;
@@ -9,7 +9,6 @@ use patrolint_answer::monitoring::Metric;
 use patrolint_answer::phrase::{capitalized, sentence};
 use patrolint_answer::verdict::Assessment;
 use patrolint_evidence::coverage::Coverage;
-use patrolint_evidence::snapshot::input_assumptions::InputAssumption;
 use patrolint_incidents::status::Status;
 use patrolint_lint::problems::add_warnings;
 use patrolint_model::problem::VoidedGuarantee;
@@ -95,23 +94,7 @@ impl CoveredReport<'_> {
     }
 
     /// The observed state with which a diagnosis begins.
-    fn present(&self) -> Option<&Status> {
+    pub(crate) fn present(&self) -> Option<&Status> {
         if let Report::Diagnosis(report) = &self.report { report.present.as_deref() } else { None }
-    }
-
-    /// The coverage without the unknown releases that a finding in the same document has reported.
-    fn unsaid_coverage(&self) -> Coverage {
-        let chapters = if let Report::Chapters(chapters) = &self.report { chapters.as_slice() } else { &[] };
-        let reports = chapters.iter().flat_map(|chapter| &chapter.report).chain([&self.report]);
-        let checks = reports.filter_map(|report| if let Report::Findings(check) = report { Some(check) } else { None });
-        let has_failure = self.present().is_some_and(|status| status.condition.failure().is_some());
-        let mut coverage = if has_failure { self.coverage.beside_failure() } else { self.coverage.clone() };
-        for finding in checks.flat_map(|check| &check.findings).filter(|finding| finding.code == UNKNOWN_RELEASE) {
-            coverage.assumptions.retain(|assumption| match assumption {
-                InputAssumption::UnknownRelease(release) => !finding.message.contains(&release.to_string()),
-                _ => true,
-            });
-        }
-        coverage
     }
 }

@@ -63,6 +63,16 @@ pub enum ReportJson<'a> {
 }
 
 impl CoveredReport<'_> {
+    /// The version of the schema of its JSON. Each chapter of `report` has its own, and that of the findings is the highest.
+    pub fn schema_version(&self) -> u32 {
+        match self.report {
+            Report::Findings(_) | Report::Change(_) | Report::Rules(_) | Report::Chapters(_) => {
+                check::json::SCHEMA_VERSION
+            }
+            _ => 1,
+        }
+    }
+
     /// The answer for programs.
     pub fn json(&self) -> AnswerJson<'_, ReportJson<'_>> {
         let assessment = self.assessment();

@@ -16,7 +16,6 @@ pub mod json;
 pub mod prediction;
 pub mod quorum;
 pub mod report;
-pub mod schema_v1;
 pub mod selection;
 pub mod summary;
 pub mod write;

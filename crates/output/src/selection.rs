@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 
+use patrolint_answer::coverage::UNKNOWN_RELEASE;
 use patrolint_answer::quorum::fault_tolerance;
 use patrolint_answer::verdict::Answer;
 use patrolint_decision::prediction::Question;
 use patrolint_decision::prediction::event::Event;
 use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::coverage::Withdrawal;
 use patrolint_evidence::premises::Premise;
 use patrolint_evidence::snapshot::Snapshot;
+use patrolint_evidence::snapshot::input_assumptions::InputAssumption;
 use patrolint_lint::analysis::Analysis;
 use patrolint_model::problem::VoidedGuarantee;
-use patrolint_model::unknown::{About, Unknown, UnknownKind};
+use patrolint_model::unknown::About;
 
 use crate::frame::CoveredReport;
 use crate::report::{Chapter, Report};
@@ -20,7 +23,7 @@ use crate::report::{Chapter, Report};
 pub fn covered<'a>(analysis: &Analysis, report: Report<'a>) -> CoveredReport<'a> {
     let is_description = matches!(report, Report::Overview(_) | Report::Chapters(_));
     let mut covered =
-        CoveredReport::new(report, &analysis.snapshot, if is_description { analysis.voided() } else { &[] });
+        CoveredReport::new(report, analysis.snapshot(), if is_description { analysis.voided() } else { &[] });
     // The other reports say so themselves, or do not depend on it.
     if is_description || matches!(covered.report, Report::Plan(_) | Report::Prediction(_)) {
         covered.coverage.assumptions.extend(analysis.unknown_majors());
@@ -46,6 +49,23 @@ impl<'a> CoveredReport<'a> {
         }
     }
 
+    /// The coverage for the footer, without what the document above it has said.
+    pub(crate) fn unsaid_coverage(&self) -> Coverage {
+        let chapters = if let Report::Chapters(chapters) = &self.report { chapters.as_slice() } else { &[] };
+        let reports = chapters.iter().flat_map(|chapter| &chapter.report).chain([&self.report]);
+        let checks = reports.filter_map(|report| if let Report::Findings(check) = report { Some(check) } else { None });
+        let has_failure = self.present().is_some_and(|status| status.condition.failure().is_some());
+        let mut coverage =
+            if has_failure { self.coverage.clone().without(Withdrawal::Failure) } else { self.coverage.clone() };
+        for finding in checks.flat_map(|check| &check.findings).filter(|finding| finding.code == UNKNOWN_RELEASE) {
+            coverage.assumptions.retain(|assumption| match assumption {
+                InputAssumption::UnknownRelease(release) => !finding.subject.contains(&release.to_string()),
+                _ => true,
+            });
+        }
+        coverage
+    }
+
     /// An answer that rests on no snapshot, or that carries its own coverage.
     pub fn without_snapshot(report: Report<'a>) -> Self {
         Self::new(report, &Snapshot::default(), &[])
@@ -58,16 +78,7 @@ fn coverage(report: &Report<'_>, snapshot: &Snapshot) -> Coverage {
         Report::Diagnosis(report) => report.coverage.clone(),
         Report::Status(status) => status.coverage.clone(),
         Report::Plan(report) => report.coverage.clone(),
-        Report::Change(report) => {
-            let mut coverage = Coverage::of(&report.after.snapshot, &[Premise::NoIncident]);
-            // The report itself names the unknown keys that the change adds.
-            coverage.gaps.retain(|gap| gap.kind != UnknownKind::UnknownRelease);
-            coverage
-                .add_gaps(Coverage::of(report.before, &[Premise::NoIncident]).gaps.into_iter().chain(report.gaps()));
-            coverage.gaps.retain(|_| !report.has_same_files());
-            coverage.add_releases(report.cluster.nodes.iter().map(|node| node.version));
-            coverage
-        }
+        Report::Change(report) => report.coverage(),
         Report::Chapters(chapters) => of_chapters(chapters, snapshot),
         _ => Coverage::of(snapshot, &premises(report, snapshot)),
     };
@@ -112,15 +123,14 @@ fn of_chapters(chapters: &[Chapter<'_>], snapshot: &Snapshot) -> Coverage {
     let reports = || chapters.iter().flat_map(|chapter| &chapter.report);
     let diagnosis = reports().find_map(|it| if let Report::Diagnosis(it) = it { Some(it) } else { None });
     coverage
-        .add_gaps(diagnosis.iter().flat_map(|it| &it.coverage.gaps).filter(|it| it.subject != About::State).cloned());
+        .add_gaps(diagnosis.iter().flat_map(|it| it.coverage.gaps()).filter(|it| it.subject != About::State).cloned());
     for report in reports() {
         if let Report::Findings(findings) = report {
-            coverage.add_gaps(findings.coverage_on(&[]).gaps);
+            coverage.add_gaps(findings.coverage_on(&[]).gaps().iter().cloned());
         }
     }
     if let Some(diagnosis) = diagnosis.filter(|it| it.has_cause()) {
-        let is_about_error = |it: &Unknown| it.kind == UnknownKind::Unexplained && !it.is_inconclusive();
-        coverage.gaps.retain(|it| !is_about_error(it) || diagnosis.coverage.gaps.contains(it));
+        coverage.withdraw(Withdrawal::Explained(diagnosis.coverage.gaps()));
     }
     coverage
 }

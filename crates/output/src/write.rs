@@ -31,7 +31,7 @@ impl CoveredReport<'_> {
                 let look = if format == Format::Text { look } else { Look::new(false, None) };
                 configuration::yaml::write(report, look, out)?;
                 // It shows files and makes no claim on a cluster, so the layers do not apply.
-                coverage.gaps.iter().try_for_each(|gap| writeln!(out, "# Not understood: {}", words::gap(gap)))?;
+                coverage.gaps().iter().try_for_each(|gap| writeln!(out, "# Not understood: {}", words::gap(gap)))?;
             }
             (Format::Text, _) => text::write(&self.document(format, detail)?.1, look, out)?,
             (Format::Markdown, Report::Findings(report)) => {

@@ -87,10 +87,10 @@ impl<'a> Setup<'a> {
             let fix = format!("Correct what the warning above names, and run init again. Until then, {meanwhile}.");
             missing.push((format!("ssh did not read {}.", listed(unread)), fix));
         }
-        for (member, reason) in &probes.unreached {
+        for (member, login) in &probes.unreached {
             missing.push((
                 format!("PostgreSQL on {member} was not read."),
-                format!("Run init again once this is solved: {reason}."),
+                format!("Run init again once this is solved: {}.", login.reason),
             ));
         }
         for facts in probes.tools_of("dsn") {

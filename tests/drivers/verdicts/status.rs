@@ -241,7 +241,7 @@ fn member_tags(scenario: &Scenario<'_>, member: &Member, out: &mut Json) {
     out.key("is_running");
     match &member.shapeless {
         Some(raised) => failing(out, raised),
-        None => out.bool(member.state.as_deref() == Some("running")),
+        None => out.bool(member.is_running()),
     }
     write(out, "nofailover", &|out| match tag("nofailover") {
         Some(value) if !since(3, 2, 0) => out.node(value),

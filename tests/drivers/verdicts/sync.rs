@@ -7,6 +7,7 @@ use patrolint_decision::sync_replication::process_sync_replication;
 use patrolint_decision::sync_standbys::Replication;
 use patrolint_decision::view::View;
 use patrolint_model::behaviour::Behaviour;
+use patrolint_model::cluster::ReplicationState;
 use patrolint_model::cluster::{Answers, SyncKey};
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::Node;
@@ -136,7 +137,7 @@ fn row(row: &Node) -> ReplicaRow {
     ReplicaRow {
         connection: 0,
         application_name: text("application_name"),
-        state: text("state"),
+        state: ReplicationState::named(&text("state")),
         sync_state: text("sync_state"),
         write_lsn: lsn("write_lsn"),
         flush_lsn: lsn("flush_lsn"),

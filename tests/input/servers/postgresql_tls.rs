@@ -10,10 +10,8 @@ use std::thread;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
-use rustls::version::TLS12;
-use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use openssl::ssl::{Ssl, SslContext, SslStream, SslVersion};
+use openssl::x509::X509;
 use serde_json::{Value, json};
 
 use super::run_with;
@@ -117,17 +115,15 @@ fn files() -> PathBuf {
 
 /// A server that offers TLS 1.2, notes each startup message, and then closes the connection.
 fn start_server() -> (u16, Arc<Mutex<Vec<Login>>>) {
-    let certificate = CertificateDer::from_pem_file(files().join("server.crt")).expect("it is a certificate");
-    let key = PrivateKeyDer::from_pem_file(files().join("server.key")).expect("it is a key");
-    let config = super::tls::server_builder(&TLS12).with_no_client_auth();
-    let config = Arc::new(config.with_single_cert(vec![certificate], key).expect("they belong together"));
+    let certificate = X509::from_pem(&std::fs::read(files().join("server.crt")).unwrap()).expect("it is a certificate");
+    let config = super::tls::server_builder(SslVersion::TLS1_2, &certificate, &files().join("server.key")).build();
     let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
     let port = listener.local_addr().expect("it is bound").port();
     let logins = Arc::new(Mutex::new(Vec::new()));
     let seen = Arc::clone(&logins);
     thread::spawn(move || {
         for mut socket in listener.incoming().flatten() {
-            if let Ok(login) = receive(&mut socket, Arc::clone(&config)) {
+            if let Ok(login) = receive(&mut socket, &config) {
                 seen.lock().expect("no thread panics").push(login);
             }
         }
@@ -135,13 +131,15 @@ fn start_server() -> (u16, Arc<Mutex<Vec<Login>>>) {
     (port, logins)
 }
 
-fn receive(socket: &mut TcpStream, config: Arc<ServerConfig>) -> io::Result<Login> {
+fn receive(socket: &mut TcpStream, config: &SslContext) -> io::Result<Login> {
     let mut start = [0; 8];
     socket.read_exact(&mut start)?;
     if start != SSL_REQUEST {
         return Ok(Login::Plain);
     }
     socket.write_all(b"S")?;
-    StreamOwned::new(ServerConnection::new(config).map_err(io::Error::other)?, socket).read_exact(&mut start)?;
+    let mut stream = SslStream::new(Ssl::new(config)?, socket)?;
+    stream.accept().map_err(io::Error::other)?;
+    stream.read_exact(&mut start)?;
     Ok(Login::Encrypted)
 }

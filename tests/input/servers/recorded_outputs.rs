@@ -75,7 +75,7 @@ fn json(report: Report<'_>) -> Value {
 fn findings(outputs: &[&Output]) -> Vec<String> {
     let analysis = analysis(outputs);
     let report = json(Report::Findings(analysis.check()));
-    assert_eq!(analysis.coverage().gaps, [], "{}", describe(outputs));
+    assert_eq!(analysis.coverage().gaps(), [], "{}", describe(outputs));
     let findings = report["findings"].as_array().expect("a report has findings").iter();
     let line = |it: &Value| format!("{} {}: {}", it["code"], it["severity"], it["message"]).replace('"', "");
     findings.filter(|finding| finding["severity"] != "note").map(line).collect()

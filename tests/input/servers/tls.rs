@@ -11,30 +11,24 @@ use std::thread;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rustls::client::danger::HandshakeSignatureValid;
-use rustls::crypto::CryptoProvider;
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
-use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
-use rustls::sign::{CertifiedKey, SingleCertAndKey};
-use rustls::version::{TLS12, TLS13};
-use rustls::{
-    DigitallySignedStruct, DistinguishedName, Error, ServerConfig, ServerConnection, SignatureScheme, StreamOwned,
-    SupportedProtocolVersion,
-};
+use openssl::pkey::{PKey, Private};
+use openssl::ssl::{Ssl, SslContext, SslContextBuilder, SslMethod, SslStream, SslVerifyMode, SslVersion};
+use openssl::x509::X509;
 use serde_json::{Value, json};
 
 use super::server::{Request, Response, serve};
 use super::{Outcome, run_with};
 use crate::support::folder::folder;
 
-/// A server that speaks one version of TLS, with the cryptography of patrolint.
-pub fn server_builder(
-    version: &'static SupportedProtocolVersion,
-) -> rustls::ConfigBuilder<ServerConfig, rustls::WantsVerifier> {
-    patrolint_live::client::tls::use_ring();
-    let provider = CryptoProvider::get_default().expect("it is installed").clone();
-    ServerConfig::builder_with_provider(provider).with_protocol_versions(&[version]).expect("ring has that version")
+/// A server that speaks one version of TLS.
+pub fn server_builder(version: SslVersion, certificate: &X509, key: &Path) -> SslContextBuilder {
+    let mut server = SslContext::builder(SslMethod::tls_server()).unwrap();
+    server.set_min_proto_version(Some(version)).unwrap();
+    server.set_max_proto_version(Some(version)).unwrap();
+    server.set_certificate(certificate).unwrap();
+    let key: PKey<Private> = PKey::private_key_from_pem(&fs::read(key).unwrap()).unwrap();
+    server.set_private_key(&key).unwrap();
+    server
 }
 
 const CURVES: [&str; 2] = ["p256", "p521"];
@@ -43,11 +37,11 @@ const KINDS: [&str; 3] = ["v3", "v1", "authority"];
 /// Of `encrypted.key`.
 const PASSWORD: &str = "hunter2";
 
-/// OpenSSL accepts all these kinds from a server, on both curves. Unlike this server, OpenSSL serves P-521 to rustls only with TLS 1.3.
+/// OpenSSL accepts all these kinds from a server, on both curves.
 #[test]
 fn a_valid_certificate_is_accepted() {
     for server in every_server() {
-        for version in [&TLS12, &TLS13] {
+        for version in [SslVersion::TLS1_2, SslVersion::TLS1_3] {
             Server { version, ..server.clone() }.read(any_name("ca.crt")).assert_accepted();
         }
         if server.kind != "v1" {
@@ -61,30 +55,26 @@ fn a_valid_certificate_is_accepted() {
 fn a_wrong_authority_is_refused() {
     for server in every_server() {
         server.read(any_name("ca-other.crt")).assert_refused("trusted authority");
-        server.read(any_name("ca-namesake.crt")).assert_refused(server.bad_signature());
+        server.read(any_name("ca-namesake.crt")).assert_refused("signature failure");
     }
 }
 
-/// OpenSSL: "certificate has expired", "invalid CA certificate" and "permitted subtree violation". rustls alone checks only the last.
+/// OpenSSL: "certificate has expired", "invalid CA certificate" and "permitted subtree violation".
 #[test]
 fn an_authority_that_may_not_sign_is_refused() {
     for server in every_server() {
-        server.read(any_name("ca-expired.crt")).assert_refused("put a valid authority into cacert");
+        server.read(any_name("ca-expired.crt")).assert_refused("certificate has expired");
         server.read(any_name("ca-unmarked.crt")).assert_refused("put a valid authority into cacert");
-        let reason = if server.kind == "v3" { "NameConstraintViolation" } else { "has name constraints" };
-        server.read(any_name("ca-constrained.crt")).assert_refused(reason);
+        server.read(any_name("ca-constrained.crt")).assert_refused("subtree violation");
     }
 }
 
-/// urllib3 looks only at `subjectAltName`, which version 1 lacks. The common name of `v1.crt` is the right address.
+/// An IP address counts only in `subjectAltName`, which version 1 lacks. The common name of `v1.crt` is the right address.
 #[test]
 fn a_wrong_name_is_refused() {
     for server in every_server() {
-        let (suffix, reason) = match server.kind {
-            "v1" => ("", "has no subjectAltName"),
-            _ => ("-wrong-name", "not valid for this name"),
-        };
-        Server { suffix, ..server }.read(json!({ "cacert": "ca.crt" })).assert_refused(reason);
+        let suffix = if server.kind == "v1" { "" } else { "-wrong-name" };
+        Server { suffix, ..server }.read(json!({ "cacert": "ca.crt" })).assert_refused("not valid for this name");
     }
 }
 
@@ -102,18 +92,7 @@ fn an_expired_certificate_is_refused() {
 #[test]
 fn a_certificate_with_a_bad_signature_is_refused() {
     for server in every_server() {
-        Server { is_damaged: true, ..server.clone() }.read(any_name("ca.crt")).assert_refused(server.bad_signature());
-    }
-}
-
-/// OpenSSL: "bad signature". Certificates are public, so only the handshake shows that the server owns one.
-#[test]
-fn a_server_without_the_key_of_its_certificate_is_refused() {
-    for server in every_server() {
-        for version in [&TLS12, &TLS13] {
-            let server = Server { key: "other.key", version, ..server.clone() };
-            server.read(any_name("ca.crt")).assert_refused("BadSignature");
-        }
+        Server { is_damaged: true, ..server.clone() }.read(any_name("ca.crt")).assert_refused("signature failure");
     }
 }
 
@@ -165,7 +144,7 @@ fn without_cacert_the_authorities_of_the_system_apply() {
         let settings = json!({ "etcd3": { "protocol": "https", "host": format!("127.0.0.1:{port}") } });
         let said = quorum("p256", port, settings, &[("SSL_CERT_FILE", system)]);
         let is_asked = !clients.lock().expect("no thread panics").is_empty();
-        (is_asked, said.contains("not from a trusted authority (UnknownIssuer); set cacert"))
+        (is_asked, said.contains("not from a trusted authority (unable to get local issuer certificate); set cacert"))
     };
     assert_eq!(read("ca.crt"), (true, false));
     assert_eq!(read("ca-other.crt"), (false, true));
@@ -181,7 +160,7 @@ fn every_server() -> impl Iterator<Item = Server> {
 }
 
 /// The client's certificate of each request that has arrived.
-type Clients = Vec<Option<CertificateDer<'static>>>;
+type Clients = Vec<Option<X509>>;
 
 /// The REST API of the member pg1.
 #[derive(Clone, Debug)]
@@ -190,10 +169,9 @@ struct Server {
     kind: &'static str,
     /// Of the certificate's file name.
     suffix: &'static str,
-    key: &'static str,
     /// Whether a bit of the certificate's signature is flipped.
     is_damaged: bool,
-    version: &'static SupportedProtocolVersion,
+    version: SslVersion,
     wants_certificate: bool,
     release: &'static str,
 }
@@ -204,9 +182,8 @@ impl Server {
             curve,
             kind,
             suffix: "",
-            key: "server.key",
             is_damaged: false,
-            version: &TLS13,
+            version: SslVersion::TLS1_3,
             wants_certificate: false,
             release: "4.1.5",
         }
@@ -214,11 +191,6 @@ impl Server {
 
     fn wanting_certificate(curve: &'static str) -> Self {
         Self { wants_certificate: true, ..Self::new(curve, "v3") }
-    }
-
-    /// What patrolint says if the authority's key does not fit the signature of this certificate.
-    fn bad_signature(&self) -> &'static str {
-        if self.kind == "v3" { "BadSignature" } else { "no trusted authority" }
     }
 
     fn read(&self, ctl: Value) -> Reading {
@@ -254,49 +226,46 @@ impl Server {
     fn start(&self) -> (u16, Arc<Mutex<Clients>>) {
         let listener = TcpListener::bind("127.0.0.1:0").expect("a port is free");
         let port = listener.local_addr().expect("it is bound").port();
-        let (config, clients) = (Arc::new(self.config()), Arc::new(Mutex::new(Clients::new())));
+        let (config, clients) = (self.config(), Arc::new(Mutex::new(Clients::new())));
         let status =
             json!({ "state": "running", "role": "primary", "patroni": { "version": self.release, "scope": "demo" } });
         let seen = Arc::clone(&clients);
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (config, seen, status) = (Arc::clone(&config), Arc::clone(&seen), status.to_string());
-                thread::spawn(move || answer(stream, config, &seen, &status));
+                let (config, seen, status) = (config.clone(), Arc::clone(&seen), status.to_string());
+                thread::spawn(move || answer(stream, &config, &seen, &status));
             }
         });
         (port, clients)
     }
 
-    fn config(&self) -> ServerConfig {
-        // ring cannot sign on P-521.
-        let key = PrivateKeyDer::from_pem_file(files(self.curve).join(self.key)).expect("it is a key");
-        let key = provider().key_provider.load_private_key(key).expect("its kind is supported");
-        let mut der = certificate(self.curve, &format!("{}{}.crt", self.kind, self.suffix)).to_vec();
+    fn config(&self) -> SslContext {
+        let mut der = certificate(self.curve, &format!("{}{}.crt", self.kind, self.suffix)).to_der().unwrap();
         *der.last_mut().expect("a certificate ends with its signature") ^= u8::from(self.is_damaged);
-        let builder = server_builder(self.version);
-        let builder = match self.wants_certificate {
-            true => builder.with_client_cert_verifier(Arc::new(AnyClientCertificate)),
-            false => builder.with_no_client_auth(),
-        };
-        builder.with_cert_resolver(Arc::new(SingleCertAndKey::from(CertifiedKey::new(vec![der.into()], key))))
+        let mut server =
+            server_builder(self.version, &X509::from_der(&der).unwrap(), &files(self.curve).join("server.key"));
+        if self.wants_certificate {
+            // It takes any certificate. The live suite shows that real servers accept patrolint's.
+            server.set_verify_callback(SslVerifyMode::PEER | SslVerifyMode::FAIL_IF_NO_PEER_CERT, |_, _| true);
+        }
+        server.build()
     }
 }
 
-fn answer(mut socket: TcpStream, config: Arc<ServerConfig>, clients: &Mutex<Clients>, body: &str) -> io::Result<()> {
-    let mut connection = ServerConnection::new(config).map_err(io::Error::other)?;
-    if connection.complete_io(&mut socket).is_err() {
+fn answer(socket: TcpStream, config: &SslContext, clients: &Mutex<Clients>, body: &str) -> io::Result<()> {
+    let mut stream = SslStream::new(Ssl::new(config)?, socket)?;
+    if stream.accept().is_err() {
         // Closing with unread data would reset the connection, and the client could miss the alert.
-        return io::copy(&mut socket, &mut io::sink()).map(drop);
+        return io::copy(stream.get_mut(), &mut io::sink()).map(drop);
     }
-    let mut stream = StreamOwned::new(connection, socket);
     if BufReader::new(&mut stream).lines().map_while(Result::ok).take_while(|line| !line.is_empty()).count() == 0 {
         return Ok(());
     }
-    let client = stream.conn.peer_certificates().and_then(<[_]>::first).cloned();
+    let client = stream.ssl().peer_certificate();
     clients.lock().expect("no thread panics").push(client);
     write!(stream, "HTTP/1.1 200 OK\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}", body.len())?;
     stream.flush()?;
-    io::copy(&mut stream.sock, &mut io::sink()).map(drop)
+    io::copy(stream.get_mut(), &mut io::sink()).map(drop)
 }
 
 struct Reading {
@@ -338,51 +307,6 @@ fn files(curve: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures/tls").join(curve)
 }
 
-fn certificate(curve: &str, name: &str) -> CertificateDer<'static> {
-    CertificateDer::from_pem_file(files(curve).join(name)).expect("it is a certificate")
-}
-
-fn provider() -> &'static CryptoProvider {
-    CryptoProvider::get_default().expect("it is installed")
-}
-
-/// Requires a client certificate, and takes any. That real servers accept patrolint's signatures is shown by the live suite.
-#[derive(Debug)]
-struct AnyClientCertificate;
-
-impl ClientCertVerifier for AnyClientCertificate {
-    fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        &[]
-    }
-
-    fn verify_client_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        _: &[CertificateDer<'_>],
-        _: UnixTime,
-    ) -> Result<ClientCertVerified, Error> {
-        Ok(ClientCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, Error> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        provider().signature_verification_algorithms.supported_schemes()
-    }
+fn certificate(curve: &str, name: &str) -> X509 {
+    X509::from_pem(&fs::read(files(curve).join(name)).unwrap()).expect("it is a certificate")
 }

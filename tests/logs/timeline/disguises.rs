@@ -129,7 +129,7 @@ fn disguised_logs_show_the_same_incidents_or_name_the_obstacle() {
         let files: Vec<_> =
             disguises.iter().zip(&logs).enumerate().flat_map(|(index, (it, (_, log)))| it.files(index, log)).collect();
         let report = diagnose(&files);
-        let names_clocks = report.coverage.gaps.iter().any(|gap| gap.reason.contains("clocks"));
+        let names_clocks = report.coverage.gaps().iter().any(|gap| gap.reason.contains("clocks"));
         with_obstacle.set(with_obstacle.get() + usize::from(names_clocks));
         prop_assert!(
             changes(&report) == expected || names_clocks,

@@ -1,11 +1,11 @@
-//! Whether each claim of a switchover is shown, refuted or not shown. A finding speaks against a claim, but only a test that passed shows one.
+//! Whether each claim of a plan is shown, refuted or not shown. A finding speaks against a claim, but only a test that passed shows one.
 
+mod rebuild;
 pub mod writers;
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use strum::VariantArray;
 
 use patrolint_decision::prediction::Verdict;
 use patrolint_evidence::snapshot::hooks::Hook;
@@ -15,7 +15,7 @@ use patrolint_formats::dump::DcsKind;
 use patrolint_logs::terms::FailedPromotion;
 use patrolint_model::claim::Claim;
 use patrolint_model::guarantee::Guarantee;
-use patrolint_model::probe::Probe;
+use patrolint_model::probe::{FailedLogin, Probe};
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 
@@ -30,13 +30,13 @@ pub(crate) enum Standing {
     Doubted(Vec<String>),
     /// A test was tried and gave no result, which prevents a GO.
     Failed(FailedTest),
-    /// These rules block. There is none if Patroni itself refuses.
+    /// These rules block. There is none if Patroni itself refuses, or if a check of the plan blocks.
     Refuted(Vec<String>),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum MissingTest {
-    /// A fact that Patroni's decision depends on.
+    /// A fact that Patroni's decision or a step depends on.
     Fact,
     /// A login at the clients' address for the candidate.
     ClientLogin,
@@ -75,6 +75,8 @@ pub(crate) enum MissingTest {
     /// Some of the queries on this member.
     Queries(String),
     Postgresql(String),
+    /// A check of a restore or a major upgrade, with the reason why it was not made.
+    Check(String),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -97,17 +99,23 @@ pub(crate) enum FailedTest {
     /// `other_host` is the host that the member publishes for PostgreSQL, if its REST API is on another one.
     Postgresql {
         member: String,
-        reason: String,
+        login: FailedLogin,
         other_host: Option<String>,
     },
 }
 
-/// The claims of one switchover. With several possible candidates, each claim has the worst standing.
+/// The claims of one switchover, restore or major upgrade. With several possible candidates, each claim has the worst standing.
 #[derive(Clone, Debug, Default)]
 pub struct Claims {
     pub(crate) leader: String,
     pub(crate) candidates: Vec<String>,
     pub(crate) standings: Vec<(Claim, Standing)>,
+    /// What the checks of a plan have found, each with the claim that it speaks against. An error blocks the plan.
+    problems: Vec<(Claim, Problem)>,
+    /// The checks that were not made, each with the reason.
+    unread: Vec<(Claim, String)>,
+    /// The facts that the steps need, each with how to get it.
+    missing_facts: Vec<(String, String)>,
 }
 
 impl Claims {
@@ -121,8 +129,9 @@ impl Claims {
         };
         Self {
             leader: leader.to_owned(),
-            standings: Claim::VARIANTS.iter().copied().filter_map(worst).collect(),
+            standings: Claim::OF_SWITCHOVER.into_iter().filter_map(worst).collect(),
             candidates,
+            ..Self::default()
         }
     }
 }
@@ -296,21 +305,18 @@ impl Switchover<'_> {
                 self.sql(self.leader, &["file_errors", "hba"])?;
                 self.host(self.leader)
             }
+            _ => Err(Standing::NotApplicable),
         }
     }
 
     /// The probe of a member, if it has these sections whole.
     fn sql(&self, member: &str, sections: &[&str]) -> Tested<&Probe> {
         let (probes, name) = (&self.cluster.probes, || member.to_owned());
-        if let Some(reason) = probes.unreached.get(member) {
+        if let Some(login) = probes.unreached.get(member) {
             let endpoints = self.cluster.postgres_endpoint(member).zip(self.cluster.api_endpoint(member));
             let other_host =
                 endpoints.filter(|(own, api)| is_other_host(&own.host, &api.host)).map(|(own, _)| own.host);
-            return Err(Standing::Failed(FailedTest::Postgresql {
-                member: name(),
-                reason: reason.clone(),
-                other_host,
-            }));
+            return Err(Standing::Failed(FailedTest::Postgresql { member: name(), login: login.clone(), other_host }));
         }
         let probe = probes.sql.get(member).ok_or_else(|| Standing::NotTried(MissingTest::Postgresql(name())))?;
         let is_whole = |section: &&str| probe.sections.contains_key(*section) && !probe.errors.contains_key(*section);

@@ -1,4 +1,4 @@
-//! The claims of a switchover, for `status`, plans and the report.
+//! Claims in words and in JSON, for `status`, plans and the report.
 
 use std::collections::BTreeSet;
 
@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use patrolint_logs::terms::FailedPromotion;
 use patrolint_model::claim::Claim;
+use patrolint_model::probe::FailedLogin;
 use patrolint_model::source_map::one_line;
 use patrolint_model::unknown::{Unknown, UnknownKind};
 
@@ -27,6 +28,11 @@ pub struct ClaimDocument<'a> {
     pub evidence: Option<String>,
     /// The rules that speak against it.
     pub codes: &'a [String],
+}
+
+/// Why a server was not read. Leaving it out is offered only if the failure says nothing about the server's clients.
+pub fn unread_server(FailedLogin { kind, reason }: &FailedLogin) -> String {
+    if kind.concerns_all_clients() { reason.clone() } else { format!("{reason}. To check only Patroni, use --no-sql") }
 }
 
 impl Claims {
@@ -55,7 +61,8 @@ impl Claims {
                 Standing::Doubted(codes) => ("not_shown", &codes[..]),
                 Standing::Refuted(codes) => ("refuted", &codes[..]),
             };
-            let (statement, evidence) = (self.statement(*claim), evidence(*claim, standing));
+            let blocker = self.first_blocker(*claim).map(|problem| problem.message.clone());
+            let (statement, evidence) = (self.statement(*claim), blocker.or_else(|| evidence(*claim, standing)));
             ClaimDocument { claim: claim.name(), standing: name, statement, evidence, codes }
         });
         documents.collect()
@@ -88,15 +95,15 @@ impl Claims {
             self.standings.iter().filter_map(|(_, it)| if let Standing::Failed(test) = it { Some(test) } else { None });
         let gap = |test: &FailedTest| {
             let (input, reason) = match test {
-                FailedTest::Postgresql { member, reason, other_host: Some(host) } => (
+                FailedTest::Postgresql { member, login: FailedLogin { reason, .. }, other_host: Some(host) } => (
                     format!("PostgreSQL on {member}"),
                     format!(
                         "{reason}. Replicas would connect to {host}, too, which is not the host of its REST API. \
                          Check postgresql.connect_address on {member}"
                     ),
                 ),
-                FailedTest::Postgresql { member, reason, .. } => {
-                    (format!("PostgreSQL on {member}"), format!("{reason}. To check only Patroni, use --no-sql"))
+                FailedTest::Postgresql { member, login, .. } => {
+                    (format!("PostgreSQL on {member}"), unread_server(login))
                 }
                 FailedTest::ReplicationLogin { member } => (
                     format!("the replication login at {member}"),
@@ -125,6 +132,13 @@ impl Claims {
         BTreeSet::from_iter(failed).into_iter().map(gap).collect()
     }
 
+    /// The checks that were not made, which `--strict` does not let pass.
+    pub fn strict_gaps(&self) -> impl Iterator<Item = Unknown> {
+        self.unread_checks().iter().map(|(claim, reason)| {
+            Unknown::new(format!("the check \"{}\"", self.statement(*claim)), UnknownKind::NotChecked, reason)
+        })
+    }
+
     fn is_only_of_patroni(&self) -> bool {
         let mut others = self.standings.iter().filter(|(claim, _)| *claim != Claim::Request);
         others.all(|(_, standing)| matches!(standing, Standing::NotTried(MissingTest::Postgresql(_))))
@@ -142,6 +156,16 @@ impl Claims {
             Claim::Replicas => "Replicas follow".to_owned(),
             Claim::Archiving => "Archiving continues".to_owned(),
             Claim::Restart => format!("{} comes back", self.leader),
+            Claim::Repository => "The repository is this cluster's".to_owned(),
+            Claim::Backup => "A backup leads to the target".to_owned(),
+            Claim::Wal => "The archive lists the WAL".to_owned(),
+            Claim::Programs => "Every member has the programs".to_owned(),
+            Claim::Extensions => "Every member has the extensions".to_owned(),
+            Claim::Patroni => "Patroni supports the new version".to_owned(),
+            Claim::Configuration => "The configuration suits the new version".to_owned(),
+            Claim::Databases => "pg_upgrade accepts the databases".to_owned(),
+            Claim::Space => "There is room for the data".to_owned(),
+            Claim::Members => "Every member stops and starts again".to_owned(),
         }
     }
 }
@@ -155,6 +179,16 @@ fn topic(claim: Claim) -> &'static str {
         Claim::Replicas => "replication",
         Claim::Archiving => "archiving",
         Claim::Restart => "the leader's restart",
+        Claim::Repository => "the repository",
+        Claim::Backup => "the backup",
+        Claim::Wal => "the archived WAL",
+        Claim::Programs => "the programs",
+        Claim::Extensions => "the extensions",
+        Claim::Patroni => "Patroni's release",
+        Claim::Configuration => "the configuration",
+        Claim::Databases => "the databases",
+        Claim::Space => "disk space",
+        Claim::Members => "the members' restart",
     }
 }
 
@@ -173,6 +207,7 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             FailedPromotion::Unexplained => format!("the last promotion of {member} may have failed"),
         },
         Standing::NotTried(missing) => match missing {
+            MissingTest::Check(reason) => reason.clone(),
             MissingTest::Fact => "a fact is missing".to_owned(),
             MissingTest::ClientLogin => "needs --client-dsn, with haproxy.cfg or all hosts".to_owned(),
             MissingTest::Route { address, has_proxy_file: true } => {
@@ -209,12 +244,12 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
 
 fn proof(claim: Claim) -> Option<&'static str> {
     Some(match claim {
-        Claim::Request => return None,
         Claim::Shutdown => "no archiver or WAL receiver is stuck",
         Claim::Writes => "no setting that matters differs",
         Claim::Clients => "pg_hba admits them; a login works",
         Claim::Replicas => "each can log in from its own host",
         Claim::Archiving => "its settings and files are in place",
         Claim::Restart => "its files and libraries are in place",
+        _ => return None,
     })
 }

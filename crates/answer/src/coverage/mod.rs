@@ -59,7 +59,7 @@ struct LayerDocument {
 impl<'a> CoverageDocument<'a> {
     /// The gaps, layers and assumptions of a coverage, for JSON.
     pub fn of(coverage: &'a Coverage) -> Self {
-        let gaps = coverage.gaps.iter();
+        let gaps = coverage.gaps().iter();
         let layers = coverage.layers.iter();
         Self {
             is_complete: coverage.is_complete(),
@@ -94,7 +94,7 @@ fn title(gap: &Unknown) -> &'static str {
 
 /// The gaps and the layers, a line each.
 fn lines(coverage: &Coverage) -> impl Iterator<Item = String> {
-    let gaps = coverage.gaps.iter().take(LISTED_GAPS).map(|gap| format!("{}{}", title(gap), words::gap(gap)));
+    let gaps = coverage.gaps().iter().take(LISTED_GAPS).map(|gap| format!("{}{}", title(gap), words::gap(gap)));
     gaps.chain(words::assumptions(coverage)).chain([words::layers(coverage)])
 }
 
@@ -105,16 +105,16 @@ pub fn comments(coverage: &Coverage, mark: &str) -> String {
 
 /// The layers and the number of gaps. The name of an input could end the comment.
 pub fn xml_comment(coverage: &Coverage) -> String {
-    format!("<!-- {} Not understood: {}. -->\n", words::layers(coverage), counted(coverage.gaps.len(), "input"))
+    format!("<!-- {} Not understood: {}. -->\n", words::layers(coverage), counted(coverage.gaps().len(), "input"))
 }
 
 /// Ends a document with the gaps and the layers.
 pub fn add_to_document(coverage: &Coverage, indent: usize, detail: Detail, document: &mut Document<'_>) {
     let listed = if detail == Detail::Full { usize::MAX } else { LISTED_GAPS };
-    for gap in coverage.gaps.iter().take(listed) {
+    for gap in coverage.gaps().iter().take(listed) {
         document.line(Role::Field, indent, Tone::Open.of(title(gap)), Some(indent + 2), words::gap(gap));
     }
-    if let Some(more @ 1..) = coverage.gaps.len().checked_sub(listed) {
+    if let Some(more @ 1..) = coverage.gaps().len().checked_sub(listed) {
         let text = format!("--verbose lists {} that were not understood.", counted(more, "more input"));
         document.paragraph(indent, indent, text);
     }
@@ -126,7 +126,7 @@ pub fn add_to_document(coverage: &Coverage, indent: usize, detail: Detail, docum
 pub fn add_to_service(coverage: &Coverage, service: &mut Service) {
     service.details.extend(lines(coverage));
     let help = "Inputs that matter and were not understood.";
-    service.metrics.push(Metric { name: "input_gaps", help, labels: Vec::new(), value: coverage.gaps.len() as u64 });
+    service.metrics.push(Metric { name: "input_gaps", help, labels: Vec::new(), value: coverage.gaps().len() as u64 });
 }
 
 /// Adds the metrics that only Prometheus gets; `taken_at` is when the cluster was read, in seconds since 1970.

@@ -109,16 +109,16 @@ fn settings_version(SettingsVersionUse { file, software, version, outcome }: &Se
 
 /// Why the gaps take the verdict away.
 pub fn doubt(coverage: &Coverage) -> &'static str {
-    match coverage.gaps.iter().all(|gap| gap.kind == UnknownKind::NotChecked) {
+    match coverage.gaps().iter().all(|gap| gap.kind == UnknownKind::NotChecked) {
         true => "not everything was checked",
         false if coverage.has(UnknownKind::OngoingIncident) => "the logs show an incident that has not ended",
         false if coverage.has(UnknownKind::UnknownRelease) => "this version of Patroni is unknown to patrolint",
         false if coverage.has(UnknownKind::Conflict) => "the inputs contradict each other",
-        false if coverage.gaps.iter().all(|gap| gap.kind == UnknownKind::NoAnswer) => {
+        false if coverage.gaps().iter().all(|gap| gap.kind == UnknownKind::NoAnswer) => {
             "part of the cluster did not respond"
         }
-        false if coverage.gaps.iter().any(|gap| gap.subject == About::State) => "the cluster state shows a problem",
-        false if coverage.gaps.iter().all(|gap| gap.is_inconclusive()) => "the logs are inconclusive",
+        false if coverage.gaps().iter().any(|gap| gap.subject == About::State) => "the cluster state shows a problem",
+        false if coverage.gaps().iter().all(|gap| gap.is_inconclusive()) => "the logs are inconclusive",
         false => "part of the input was not understood",
     }
 }

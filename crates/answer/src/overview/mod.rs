@@ -38,10 +38,10 @@ fn command(cluster: &Overview, member: Option<&str>, topic: Topic) -> String {
     let Overview { scope, namespace, target, .. } = cluster;
     let key = |name: &str| quoted(&format!("/{namespace}/{scope}/{name}"));
     match (topic, member) {
-        (Topic::SynchronousMode | Topic::Pause, _) => target.patronictl("show-config", ""),
+        (Topic::SynchronousMode | Topic::Pause, _) => String::from(target.patronictl("show-config", "")),
         (Topic::Sync, _) => format!("etcdctl get {}", key("sync")),
         (Topic::Request, _) => format!("etcdctl get {}", key("failover")),
-        (Topic::Patroni | Topic::Postgresql, _) => target.patronictl("version", ""),
-        _ => target.patronictl("list", "-e"),
+        (Topic::Patroni | Topic::Postgresql, _) => String::from(target.patronictl("version", "")),
+        _ => String::from(target.patronictl("list", "-e")),
     }
 }

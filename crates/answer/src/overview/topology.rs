@@ -1,6 +1,7 @@
 //! Who is meant to replicate from whom, as a picture.
 
 use patrolint_evidence::overview::{Overview, Topic};
+use patrolint_model::cluster::{PostgresState, ReplicationState};
 
 use crate::document::Cell;
 use crate::document::palette::Tone;
@@ -29,10 +30,12 @@ fn tile(cluster: &Overview, name: &str) -> Tile {
     let of =
         |topic| Some(cluster.members[name].iter().find(|known| known.topic == topic)?.counts.as_ref()?.value.as_str());
     let state = of(Topic::State).unwrap_or("state unknown");
-    let tone = match state {
-        "running" | "streaming" if cluster.leader.as_deref() == Some(name) => Tone::Good,
-        "running" | "streaming" => Tone::Plain,
-        _ => Tone::Open,
+    let works = PostgresState::named(state) == PostgresState::Running
+        || ReplicationState::named(state) == ReplicationState::Streaming;
+    let tone = match (works, cluster.leader.as_deref() == Some(name)) {
+        (true, true) => Tone::Good,
+        (true, false) => Tone::Plain,
+        (false, _) => Tone::Open,
     };
     let lag = of(Topic::Lag).map(|shown| format!("lag {}", lag(shown)));
     let facts: Vec<&str> = [of(Topic::Role), Some(state), lag.as_deref()].into_iter().flatten().collect();

@@ -4,7 +4,7 @@ use patrolint_decision::losses::Commits;
 use patrolint_decision::prediction::measure::Measure;
 use patrolint_decision::prediction::ways::Way;
 use patrolint_model::cluster::{Restriction, SyncKey};
-use patrolint_model::command::CommandTarget;
+use patrolint_model::command::{CommandLine, CommandTarget};
 use patrolint_model::config::global::SupposedSetting;
 use patrolint_model::syntax::shell::quoted;
 
@@ -139,7 +139,7 @@ fn tag(restriction: Restriction) -> &'static str {
 }
 
 /// The command for it, or the one that shows when the wait is over.
-pub fn command(measure: &Measure, target: &CommandTarget) -> Option<String> {
+pub fn command(measure: &Measure, target: &CommandTarget) -> Option<CommandLine> {
     Some(match measure {
         Measure::AwaitSync | Measure::AwaitWal(_) => target.patronictl("list", ""),
         Measure::BringBack(_) | Measure::NameLeader(_) | Measure::Upgrade { .. } => return None,

@@ -148,17 +148,19 @@ pub fn lookup(missing: &Missing) -> (String, Vec<String>) {
     const ADD_KEY: &str = "read the key (shown for etcd) and add it to the input";
     let key = |name: &str| quoted(&(prefix(missing) + name));
     let target = &missing.target;
-    let (dump, list) = (format!("etcdctl get --prefix {} -w json", key("")), target.patronictl("list", ""));
+    let (dump, list) =
+        (format!("etcdctl get --prefix {} -w json", key("")), String::from(target.patronictl("list", "")));
     let (instruction, command) = match &missing.fact {
         Fact::Keys(Some(_)) => ("check that the DCS is up and reachable (shown for etcd), then try again", dump),
         Fact::Keys(None) | Fact::MemberKeys => ("dump all keys (shown for etcd) and add them to the input", dump),
         Fact::SomeKeys { .. } => ("dump all keys again, without --limit", dump),
         Fact::Releases(_) => {
-            ("look up the version and pass it with --patroni-version", target.patronictl("version", ""))
+            ("look up the version and pass it with --patroni-version", String::from(target.patronictl("version", "")))
         }
-        Fact::Config { .. } => {
-            ("save the dynamic configuration and add it to the input", target.patronictl("show-config", ""))
-        }
+        Fact::Config { .. } => (
+            "save the dynamic configuration and add it to the input",
+            String::from(target.patronictl("show-config", "")),
+        ),
         Fact::Leader(_) | Fact::UnseenLeader => (ADD_KEY, format!("etcdctl get {}", key("leader"))),
         Fact::Sync => (ADD_KEY, format!("etcdctl get {}", key("sync"))),
         Fact::Status => (ADD_KEY, format!("etcdctl get {}", key("status"))),

@@ -2,7 +2,7 @@
 
 use patrolint_decision::prediction::workaround::{Workaround, WorkaroundKind};
 use patrolint_model::action::Advice;
-use patrolint_model::command::CommandTarget;
+use patrolint_model::command::{CommandLine, CommandTarget};
 
 use crate::phrase::{listed, sentence};
 
@@ -30,7 +30,7 @@ pub(super) fn action(workaround: &Workaround) -> String {
 }
 
 /// The command for it, if one command does it and all its values are known.
-pub(super) fn command(workaround: &Workaround, target: &CommandTarget) -> Option<String> {
+pub(super) fn command(workaround: &Workaround, target: &CommandTarget) -> Option<CommandLine> {
     match workaround.kind {
         WorkaroundKind::OmitCandidate => Some(target.patronictl("switchover", "")),
         WorkaroundKind::RaiseNodeCount => {
@@ -78,13 +78,7 @@ pub(super) fn rollback(workaround: &Workaround) -> String {
 /// One workaround as a step of a numbered list.
 pub fn advice(workaround: &Workaround, target: &CommandTarget) -> Advice {
     let text = format!("{} {} Rollback: {}", sentence(&action(workaround)), risk(workaround), rollback(workaround));
-    Advice { text, run: command(workaround, target) }
-}
-
-/// The workarounds as numbered lines for the help of a finding.
-pub fn help(workarounds: &[Workaround], target: &CommandTarget) -> String {
-    let line = |(number, workaround)| format!("{number}. {}", advice(workaround, target).in_one_line());
-    (1_usize..).zip(workarounds).map(line).collect::<Vec<_>>().join("\n")
+    Advice::new(text, command(workaround, target))
 }
 
 fn candidate(workaround: &Workaround) -> &str {

@@ -49,7 +49,7 @@ pub fn suggestion(advice: &Advice, target: &CommandTarget, members: usize) -> Su
         ),
         Advice::Way(way) => Suggestion {
             action: sentence(&ways::instruction(way)),
-            command: ways::command(&way.measure, target),
+            command: ways::command(&way.measure, target).map(String::from),
             effects: [format!("Result: {}.", outcome(&way.outcome))]
                 .into_iter()
                 .chain(ways::risks(way).iter().map(|risk| format!("Risk: {risk}")))
@@ -73,7 +73,7 @@ pub fn suggestion(advice: &Advice, target: &CommandTarget, members: usize) -> Su
                 cost(measure).into_iter().chain(losses.iter().map(|it| loss(it, is_whole(it)))).collect();
             Suggestion {
                 action: format!("{}{purpose}.", action(measure)),
-                command: ways::command(measure, target),
+                command: ways::command(measure, target).map(String::from),
                 effects: result
                     .into_iter()
                     .chain(risk)

@@ -44,7 +44,7 @@ pub fn members_with_roles(
     files: &[&LocalConfiguration],
     given: Given,
 ) -> BTreeMap<String, MemberRoles> {
-    let dynamic = cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
+    let dynamic = cluster.written_config();
     if !files.iter().filter_map(|file| file.document.as_ref()).chain(dynamic).any(mentions_a_role) {
         return BTreeMap::new();
     }

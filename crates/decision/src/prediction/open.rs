@@ -7,6 +7,7 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, RestAnswer};
 use patrolint_evidence::world::{ConfigKey, World, WorldNode};
 use patrolint_model::behaviour::Behaviours;
 use patrolint_model::bounds::MAX_COMPARISONS;
+use patrolint_model::cluster::PostgresState;
 use patrolint_model::cluster::{MemberStatus, Silence, SyncKey};
 use patrolint_model::command::CommandTarget;
 use patrolint_model::config::global::{GlobalConfig, SupposedSetting};
@@ -360,7 +361,7 @@ fn unknowable(snapshot: &ClusterSnapshot) -> Option<Fact> {
 /// A dump that lacks keys by its own count: a missing key may still exist.
 fn left_out(snapshot: &ClusterSnapshot) -> Option<Fact> {
     const USUAL: [&str; 6] = ["config", "history", "initialize", "leader", "status", "sync"];
-    let reason = snapshot.dcs.as_ref()?.incomplete.clone()?;
+    let reason = snapshot.dcs.as_ref()?.incomplete.as_ref()?.to_string();
     let absent = USUAL.into_iter().filter(|key| !has_key(snapshot, key)).collect();
     Some(Fact::SomeKeys { reason, absent })
 }
@@ -369,8 +370,7 @@ fn left_out(snapshot: &ClusterSnapshot) -> Option<Fact> {
 fn unlisted(snapshot: &ClusterSnapshot) -> Option<Fact> {
     let dcs = snapshot.dcs.as_ref().filter(|dcs| dcs.revision.is_none() && !is_stated(snapshot, "members/"))?;
     let runs = |(name, answer): (&String, &RestAnswer)| {
-        let state = answer.own(name).and_then(|own| own.get("state")?.as_str());
-        state == Some("running") && !dcs.keys.contains_key(&format!("members/{name}"))
+        answer.own(name).is_some_and(PostgresState::runs) && !dcs.keys.contains_key(&format!("members/{name}"))
     };
     snapshot.rest.iter().any(runs).then_some(Fact::MemberKeys)
 }

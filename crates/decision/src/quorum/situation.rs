@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use patrolint_evidence::world::{ReplicationRow, World};
 use patrolint_model::behaviour::{Behaviour, Behaviours};
+use patrolint_model::cluster::ReplicationState;
 use patrolint_model::cluster::{Answers, Cluster, Raised};
 use patrolint_model::config::cross_site::CrossSiteMode;
 use patrolint_model::config::global::GlobalConfig;
@@ -109,7 +110,7 @@ impl<'a> Situation<'a> {
 
     /// Who replicates from the leader and could acknowledge a commit.
     pub(crate) fn streaming(&self) -> impl Iterator<Item = &str> {
-        let rows = self.replication.rows.iter().filter(|row| row.state == "streaming");
+        let rows = self.replication.rows.iter().filter(|row| row.state == ReplicationState::Streaming);
         rows.map(|row| row.application_name.as_str())
     }
 
@@ -278,7 +279,7 @@ impl<'a> Situation<'a> {
         };
         let row = |name: &str| ReplicaRow {
             application_name: name.to_owned(),
-            state: "streaming".to_owned(),
+            state: ReplicationState::Streaming,
             sync_state: sync_state(name).to_owned(),
             ..ReplicaRow::default()
         };

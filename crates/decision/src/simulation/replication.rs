@@ -1,6 +1,7 @@
 //! PostgreSQL's part: WAL is written, flows to standbys, and commits are acknowledged.
 
 use patrolint_model::behaviour::Behaviour;
+use patrolint_model::cluster::ReplicationState;
 
 use crate::replica_list::ReplicaRow;
 use crate::simulation::Simulation;
@@ -181,7 +182,7 @@ impl Simulation {
             ReplicaRow {
                 connection: node.connection,
                 application_name: node.name.clone(),
-                state: "streaming".to_owned(),
+                state: ReplicationState::Streaming,
                 sync_state: sync_state.to_owned(),
                 flush_lsn: Some(node.position.lsn),
                 ..ReplicaRow::default()

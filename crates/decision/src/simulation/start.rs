@@ -7,6 +7,7 @@ use patrolint_evidence::upkeep::Upkeep;
 use patrolint_evidence::world::{World, WorldNode};
 use patrolint_model::behaviour::Behaviour;
 use patrolint_model::bounds::MAX_SIMULATED_BYTES;
+use patrolint_model::cluster::ReplicationState;
 use patrolint_model::cluster::{SyncKey, Tags};
 use patrolint_model::version::PatroniVersion;
 
@@ -219,8 +220,9 @@ impl Simulation {
         let node = &self.nodes[me];
         let answer = world.nodes.get(&upstream.name).and_then(|upstream| upstream.primary.as_ref());
         let mut rows = answer.iter().flat_map(|answer| answer.replication.iter().flatten());
-        let is_listed =
-            rows.any(|row| row.state == "streaming" && row.application_name.eq_ignore_ascii_case(&node.name));
+        let is_listed = rows.any(|row| {
+            row.state == ReplicationState::Streaming && row.application_name.eq_ignore_ascii_case(&node.name)
+        });
         let streams = is_listed || seen.streaming.unwrap_or(answer.is_none()) || node.tags.nostream && seen.restores;
         let lag_bytes = self.cluster().last_lsn.clamp(0, LARGEST) - node.position.lsn;
         let (end, allowed_bytes) = (upstream.position, node.config.maximum_lag_on_failover.max(1 << 20));

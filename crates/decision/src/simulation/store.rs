@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use patrolint_model::behaviour::{Behaviour, Behaviours};
+use patrolint_model::cluster::PostgresState;
 use patrolint_model::cluster::{Cluster, FailoverKey, Member, SyncKey, SyncState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::syntax::tree::Mapping;
@@ -171,7 +172,7 @@ impl Simulation {
         let (node, Reading { behaviours, cluster, .. }) = (&self.nodes[me], &self.store.readings[0]);
         cluster.member(&node.name).is_some_and(|member| {
             let tags = member.tags.clone().map(|tags| tags.of_own_process(node.behaviours).of_own_process(*behaviours));
-            (member.state.as_deref() == Some("running")) == node.runs() && tags == Ok(node.published_tags(*behaviours))
+            member.is_running() == node.runs() && tags == Ok(node.published_tags(*behaviours))
         })
     }
 
@@ -192,7 +193,7 @@ impl Simulation {
                 api_url: Some(node.name.clone()),
                 tags: Ok(node.published_tags(behaviours)),
                 site: node.published_site(),
-                state: Some(if node.runs() { "running" } else { "stopped" }.to_owned()),
+                state: Some(if node.runs() { PostgresState::Running } else { PostgresState::Stopped }),
                 ..Member::load(&node.name, "", None, behaviours)
             };
             members.insert(members.partition_point(|other| other.name < node.name), member);

@@ -56,7 +56,7 @@ pub fn of_resource(
 ) -> Option<ClusterSketch> {
     let managed = resource.managed.as_ref().filter(|managed| !managed.is_standby)?;
     let instances = managed.instances.as_ref()?;
-    let dynamic = resource.dcs.as_ref()?.keys.get("config")?.json.as_deref()?;
+    let dynamic = resource.written_config()?;
     if has_open_lines(&snapshot.sources, dynamic.span) {
         return None;
     }

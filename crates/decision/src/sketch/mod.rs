@@ -12,6 +12,7 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, ReadFrom};
 use patrolint_evidence::world::World;
 use patrolint_formats::dump::DcsKind;
 use patrolint_model::behaviour::{Behaviour, Behaviours};
+use patrolint_model::cluster::{MemberRole, PostgresState, ReplicationState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::syntax::tree::{Entry, Mapping, Node, Span, Style, Value};
@@ -110,11 +111,12 @@ impl ClusterSketch {
         put("status", json_key(status));
         for member in &self.members {
             let role = match (member.name == leader.name, config.standby_cluster) {
-                (false, _) => "replica",
-                (true, false) => "primary",
-                (true, true) => "standby_leader",
+                (false, _) => MemberRole::Replica,
+                (true, false) if self.release.is_some_and(|release| release.major < 4) => MemberRole::Master,
+                (true, false) => MemberRole::Primary,
+                (true, true) => MemberRole::StandbyLeader,
             };
-            put(&format!("members/{}", member.name), self.member_key(member, role));
+            put(&format!("members/{}", member.name), self.member_key(member, &role));
         }
         if config.synchronous_mode && !config.standby_cluster {
             put("sync", self.sync_key(leader, &[], 0));
@@ -129,20 +131,19 @@ impl ClusterSketch {
     }
 
     /// Source: patroni/ha.py, `Ha.touch_member`, 5.0.0.
-    fn member_key(&self, member: &SketchedMember, role: &str) -> DcsKey {
+    fn member_key(&self, member: &SketchedMember, role: &MemberRole) -> DcsKey {
         let scheme = if member.has_tls { "https" } else { "http" };
-        let is_called_master = role == "primary" && self.release.is_some_and(|release| release.major < 4);
         let mut fields = vec![
             // Other rules check the real addresses. Here each only has to lead to its own member.
             ("api_url", text(&format!("{scheme}://{}:8008/patroni", member.name))),
-            ("state", text("running")),
-            ("role", text(if is_called_master { "master" } else { role })),
+            ("state", PostgresState::Running.into()),
+            ("role", role.clone().into()),
             ("timeline", Value::Int(1)),
             ("xlog_location", Value::Int(POSITION)),
         ];
         fields.extend(self.release.map(|release| ("version", text(&release.to_string()))));
-        if role != "primary" {
-            fields.push(("replication_state", text("streaming")));
+        if !role.is_primary() {
+            fields.push(("replication_state", ReplicationState::Streaming.into()));
         }
         let mut key = mapping(fields, member.place);
         add(&mut key, "tags", member.tags.clone());

@@ -169,7 +169,7 @@ impl Assembly {
         let count = configurations.len();
         let mut loads: HashMap<&str, usize> = HashMap::new();
         for cluster in clusters.iter().filter(|_| 0 < count) {
-            let config = cluster.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
+            let config = cluster.written_config();
             *loads.entry(&cluster.scope).or_default() += Load::Merged(config.map_or(0, Node::size)).bytes();
         }
         let load = |node: &LocalConfiguration| node.scope.as_deref().and_then(|scope| loads.get(scope).copied());

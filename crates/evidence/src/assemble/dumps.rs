@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use patrolint_formats::dump::{DcsKind, KeyDump, StoredValue};
-use patrolint_formats::format_version::restore_scope;
 use patrolint_formats::forms::kubernetes;
 use patrolint_formats::key_layout::{ClusterName, KnownNames};
 use patrolint_formats::path::directory;
+use patrolint_formats::stored::captures::restore_scope;
 use patrolint_model::bounds::{Budget, MAX_DOCUMENT_BYTES, max_tree_bytes};
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::disclosure::Origin;
@@ -16,6 +16,7 @@ use crate::assemble::parts::{Chosen, Part, split};
 use crate::assemble::placement::is_id;
 use crate::assemble::{Assembly, ClusterId, DEFAULT_NAMESPACE, base};
 use crate::namespace::ConfiguredNamespace;
+use crate::snapshot::Incomplete;
 use crate::snapshot::{Dcs, Extent, ReadFrom};
 
 impl Assembly {
@@ -136,7 +137,7 @@ impl Assembly {
             };
             let size = key.tree_bytes;
             if MAX_DOCUMENT_BYTES < tree_bytes + size || max_tree_bytes(value.len()) < size {
-                part.incomplete = Some(format!("{path} is too large"));
+                part.incomplete = Some(Incomplete::Because(format!("{path} is too large")));
                 self.exceeds(
                     &part.file,
                     format!("{path} is not used: the keys of this cluster contain too many values"),
@@ -165,6 +166,7 @@ impl Assembly {
             read_from: BTreeSet::from([ReadFrom::Dump]),
             incomplete: part.incomplete,
             doubts: part.doubts,
+            is_unconfirmed: part.is_unconfirmed,
             owners,
             ..Dcs::default()
         }
@@ -223,9 +225,10 @@ impl Assembly {
             let nearest = self.nearest(&file);
             match nearest.as_slice() {
                 [only] if self.snapshot.clusters[*only].dcs.is_none() => {
-                    let KeyDump { kind, revision, incomplete, doubts, .. } = dump;
+                    let KeyDump { kind, revision, incomplete, doubts, is_unconfirmed, .. } = dump;
+                    let incomplete = incomplete.map(Incomplete::Because);
                     let read_from = BTreeSet::from([ReadFrom::Dump]);
-                    let dcs = Dcs { kind, revision, read_from, incomplete, doubts, ..Dcs::default() };
+                    let dcs = Dcs { kind, revision, read_from, incomplete, doubts, is_unconfirmed, ..Dcs::default() };
                     self.snapshot.clusters[*only].dcs = Some(dcs);
                 }
                 _ => self.problem(&file, "it contains no keys; check the prefix"),

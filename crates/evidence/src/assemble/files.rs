@@ -115,6 +115,7 @@ impl Assembly {
         match identified {
             Ok(Document { name, form, content }) => {
                 debug!(target: "patrolint::evidence", "{name} is read as {form}");
+                self.snapshot.has_logs |= matches!(content, Content::Log(_));
                 self.snapshot.read.push(ReadFile { name: name.clone(), form });
                 self.sort_in(name, content);
             }

@@ -149,6 +149,7 @@ impl Assembly {
         }
         let other = if log.is_only_log() && log.has_messages() {
             self.remainders.push((log.name.clone(), LoggedText { text: log.appended_text() }));
+            self.snapshot.has_logs = true;
             self.snapshot.read.push(ReadFile { name: log.name.clone(), form: LOG_FORM.into() });
             None
         } else {
@@ -331,11 +332,7 @@ impl Assembly {
             disclosure::show(&file.content.text, Some(&mut tree), Origin::Local);
             masker.secrets.add_of(&tree);
         }
-        let dynamic = self
-            .snapshot
-            .clusters
-            .iter()
-            .filter_map(|cluster| cluster.dcs.as_ref()?.keys.get("config")?.json.as_deref());
+        let dynamic = self.snapshot.clusters.iter().filter_map(|cluster| cluster.written_config());
         dynamic.for_each(|tree| masker.secrets.add_of(tree));
         LogContext { options, members, masker }
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use patrolint_formats::forms::content::MemberAnswer;
+use patrolint_formats::forms::content::SilentMember;
 use patrolint_formats::forms::problem::{DocumentError, Problem};
 use patrolint_formats::path::directory;
 use patrolint_model::disclosure;
@@ -97,7 +98,7 @@ impl Assembly {
 
     /// The members that keys, captures and lists of silent members name.
     pub(super) fn known_members(&self, clusters: &[usize]) -> BTreeSet<&str> {
-        let silent = self.silent.iter().flat_map(|(_, members)| members).map(|(name, _)| name.as_str());
+        let silent = self.silent.iter().flat_map(|(_, members)| members).map(|member| member.name.as_str());
         let captured = self.captures.iter().flat_map(|(_, capture)| &capture.nodes).map(String::as_str);
         let keys = clusters.iter().filter_map(|index| self.snapshot.clusters[*index].dcs.as_ref());
         let keys = keys.flat_map(|dcs| dcs.keys.keys()).filter_map(|key| key.strip_prefix("members/"));
@@ -127,11 +128,11 @@ impl Assembly {
     pub(super) fn add_silent_members(&mut self) {
         for (file, members) in std::mem::take(&mut self.silent) {
             let clusters = self.nearest(&file);
-            for (name, reason) in members {
+            for SilentMember { name, reason, wants_withheld_certificate } in members {
                 match self.with_member(&clusters, &name) {
                     Some(cluster) => {
                         let rest = &mut self.snapshot.clusters[cluster].rest;
-                        rest.entry(name).or_insert(RestAnswer::Unreachable { reason });
+                        rest.entry(name).or_insert(RestAnswer::Unreachable { reason, wants_withheld_certificate });
                     }
                     None => {
                         let reason = format!("it does not name the cluster of the silent member {name}");

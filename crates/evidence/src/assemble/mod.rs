@@ -31,6 +31,7 @@ use tracing::debug;
 
 use patrolint_formats::dcs_server::DcsServer;
 use patrolint_formats::dump::KeyDump;
+use patrolint_formats::forms::content::SilentMember;
 use patrolint_formats::forms::content::{
     Capture, LoggedText, MemberAnswer, Observation, Releases, ReleasesOf, Standby, Stat, View as ViewDocument,
 };
@@ -231,7 +232,7 @@ struct Assembly {
     lease_ttls: HashMap<String, i64>,
     servers: Vec<(String, Vec<DcsServer>)>,
     members: Vec<(String, MemberAnswer)>,
-    silent: Vec<(String, Vec<(String, String)>)>,
+    silent: Vec<(String, Vec<SilentMember>)>,
     views: Vec<(String, ViewDocument)>,
     logs: ReadLogs,
     configurations: Vec<ConfigurationFile>,

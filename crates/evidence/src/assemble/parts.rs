@@ -12,7 +12,7 @@ use patrolint_model::syntax::{json, python};
 use patrolint_model::typed_time::recorded_seconds;
 
 use crate::assemble::{ClusterId, base};
-use crate::coverage::ONE_KEY;
+use crate::snapshot::Incomplete;
 
 /// The keys of one cluster in one dump.
 pub(super) struct Part {
@@ -21,10 +21,11 @@ pub(super) struct Part {
     pub form: patrolint_formats::dump::Form,
     pub revision: Option<u64>,
     pub keys: BTreeMap<String, DumpedKey>,
-    pub incomplete: Option<String>,
+    pub incomplete: Option<Incomplete>,
     /// The keys that it would show if they existed; `None`: all. See [`KeyDump::shown`].
     pub shown: Option<BTreeSet<String>>,
     pub doubts: Vec<String>,
+    pub is_unconfirmed: bool,
 }
 
 impl Part {
@@ -80,9 +81,10 @@ pub(super) fn split(
             form: dump.form,
             revision: dump.revision,
             keys: BTreeMap::new(),
-            incomplete: dump.incomplete.clone(),
+            incomplete: dump.incomplete.clone().map(Incomplete::Because),
             shown: layout.split(&path).and_then(|found| dump.shown.get(found.base)).cloned(),
             doubts: dump.doubts.clone(),
+            is_unconfirmed: dump.is_unconfirmed,
         });
         part.keys.insert(name.to_owned(), key);
     }
@@ -114,7 +116,7 @@ impl Chosen {
         for mut part in parts {
             // `etcdctl get KEY` prints the same as a dump of one key.
             if part.keys.len() == 1 && part.shown.is_none() {
-                part.incomplete.get_or_insert_with(|| ONE_KEY.to_owned());
+                part.incomplete.get_or_insert(Incomplete::OneKey);
             }
             let is_other_form =
                 |known: &&mut Part| directory(&known.file) == directory(&part.file) && known.form != part.form;
@@ -143,6 +145,7 @@ impl Chosen {
                 shown.extend(part.shown.filter(|_| part.incomplete.is_none()).into_iter().flatten());
             }
             self.part.doubts.extend(part.doubts);
+            self.part.is_unconfirmed |= part.is_unconfirmed;
             self.part.keys.extend(part.keys);
         } else if differing.is_empty() {
             let is_richer = (part.is_whole(), part.form) > (known.is_whole(), known.form);
@@ -165,8 +168,8 @@ impl Chosen {
 
     /// The keys on which the dumps agree. Whether there are others is unknown where they do not.
     pub(super) fn settled(mut self, id: &ClusterId) -> Part {
-        if 1 < self.part.keys.len() && self.part.incomplete.as_deref() == Some(ONE_KEY) {
-            self.part.incomplete = Some("its keys were read one by one".to_owned());
+        if 1 < self.part.keys.len() && self.part.incomplete == Some(Incomplete::OneKey) {
+            self.part.incomplete = Some(Incomplete::Because("its keys were read one by one".to_owned()));
         }
         for contradiction in &self.contradictions {
             self.part.keys.retain(|name, _| !contradiction.keys.contains(name));
@@ -176,7 +179,7 @@ impl Chosen {
                 contradiction.two,
                 contradiction.what(id)
             );
-            self.part.incomplete.get_or_insert_with(|| text.clone());
+            self.part.incomplete.get_or_insert_with(|| Incomplete::Because(text.clone()));
             self.part.doubts.push(text);
         }
         self.part

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use patrolint_formats::forms::problem::Problem;
 use patrolint_formats::path::directory;
 use patrolint_model::bounds::MAX_PROBES;
+use patrolint_model::cluster::PostgresState;
+use patrolint_model::probe::{FailedLogin, LoginFailure};
 use patrolint_model::probe::{Probe, ProbeLayer};
 
 use crate::assemble::{Assembly, DEFAULT_NAMESPACE};
@@ -67,10 +69,15 @@ impl Assembly {
         let (index, member) = found.map_or((clusters[0], None), |(index, name)| (index, Some(name)));
         let cluster = &mut self.snapshot.clusters[index];
         // A server without a name, at the address of a member whose own one is down, has taken its port.
-        let state = member.as_deref().and_then(|name| cluster.own_answer(name)?.get("state")?.as_str());
+        let state = member.as_deref().and_then(|name| PostgresState::of(cluster.own_answer(name)?));
         let is_unnamed = captured.is_some() && probe.field("server", "cluster_name") == "";
-        if let Some(name) = member.as_ref().filter(|_| is_unnamed && state.is_some_and(|it| it != "running")) {
-            cluster.probes.unreached.insert(name.clone(), "another server answers at its address".to_owned());
+        if let Some(name) =
+            member.as_ref().filter(|_| is_unnamed && state.is_some_and(|it| it != PostgresState::Running))
+        {
+            cluster
+                .probes
+                .unreached
+                .insert(name.clone(), FailedLogin::new(LoginFailure::Other, "another server answers at its address"));
             return;
         }
         let is_of_leader = member.is_some() && cluster.leader() == member.as_deref();
@@ -210,8 +217,8 @@ fn name_answering_member(cluster: &ClusterSnapshot, probe: &mut Probe) {
         attempts.filter(|it| it["backend"].is_null() && cluster.leader().is_some_and(|name| it["member"] == name));
     let at_leader = at_leader.next().and_then(|it| it.as_object().cloned());
     if let Some(attempt) = at_leader.filter(|_| !is_writable && facts.get("seeks_primary") == Some(&true.into())) {
-        const OF_ONE_SERVER: [&str; 6] =
-            ["in_recovery", "read_only", "started_at", "error", "error_kind", "is_listening"];
+        const OF_ONE_SERVER: [&str; 7] =
+            ["in_recovery", "read_only", "started_at", "error", "error_kind", "failure", "is_listening"];
         facts.retain(|name, _| !OF_ONE_SERVER.contains(&name.as_str()));
         facts.extend(attempt);
     }

@@ -241,7 +241,9 @@ impl Assembly {
         }
         self.mark_unreachable();
         // Patroni can neither take nor renew the leader key there, so these keys are no state to predict from.
-        for cluster in self.snapshot.clusters.iter_mut().filter(|it| it.dcs.as_ref().is_some_and(Dcs::is_unconfirmed)) {
+        for cluster in
+            self.snapshot.clusters.iter_mut().filter(|it| it.dcs.as_ref().is_some_and(|dcs| dcs.is_unconfirmed))
+        {
             cluster.dcs_unreachable.get_or_insert_with(|| "no majority of its servers confirmed the keys".to_owned());
         }
     }

@@ -27,7 +27,7 @@ fn check(files: &[(&str, &str)], expect: &[&str]) -> Snapshot {
             let keys = cluster.dcs.as_ref().map(|dcs| dcs.keys.keys().cloned().collect::<Vec<_>>().join(" "));
             let rest = cluster.rest.iter().map(|(name, answer)| match answer {
                 RestAnswer::Answered { .. } => name.clone(),
-                RestAnswer::Unreachable { reason } => format!("{name} ({reason})"),
+                RestAnswer::Unreachable { reason, .. } => format!("{name} ({reason})"),
             });
             let rest = rest.collect::<Vec<_>>().join(" ");
             format!("{}: {}; {rest}", &base(&id)[1..], keys.as_deref().unwrap_or("no DCS"))

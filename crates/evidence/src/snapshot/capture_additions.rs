@@ -2,7 +2,7 @@
 
 use patrolint_formats::capture_additions;
 use patrolint_formats::capture_additions::{
-    KEY_HISTORY_MARK, KeyHistory, LEFT_OUT, LOG_SOURCES_MARK, LogSources, NOT_A_LOG,
+    KEY_HISTORY_MARK, KeyHistory, LEFT_OUT, LOG_SOURCES_MARK, LogSources, is_harmless_omission,
 };
 use patrolint_formats::input::RawFile;
 use patrolint_model::secrets::prose;
@@ -34,7 +34,7 @@ impl CaptureAdditions {
             } else if let Some(sources) = capture_additions::read(LOG_SOURCES_MARK, &file.bytes) {
                 additions.sources.push(sources);
             } else if let Some(lines) = left_out(file) {
-                let logs = lines.into_iter().filter(|(_, reason)| *reason != NOT_A_LOG && *reason != "it is hidden");
+                let logs = lines.into_iter().filter(|(_, reason)| !is_harmless_omission(reason));
                 additions.left_out.extend(logs.take(MAX_GAPS).map(gap_of_left_out));
             } else {
                 return true;

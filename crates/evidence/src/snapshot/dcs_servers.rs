@@ -8,7 +8,7 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Node, Value};
 
 use crate::snapshot::hooks::Hook;
-use crate::snapshot::{ClusterSnapshot, Dcs, Snapshot};
+use crate::snapshot::{ClusterSnapshot, Snapshot};
 
 /// Of more servers than this, which no DCS has, the rest is left out.
 const MAXIMUM_SERVERS: usize = 64;
@@ -155,7 +155,7 @@ impl DcsServers {
             is_down: cluster.assumed.iter().any(|assumed| assumed.stops_dcs()),
             has_error: cluster.dcs_unreachable.is_some()
                 || servers.clone().any(|it| (it.error.is_some() && !it.is_learner) || !it.alarms.is_empty()),
-            refuses_writes: cluster.dcs.as_ref().is_some_and(Dcs::is_unconfirmed)
+            refuses_writes: cluster.dcs.as_ref().is_some_and(|dcs| dcs.is_unconfirmed)
                 || servers.clone().any(|it| !it.alarms.is_empty()),
             leader: servers.find(|server| server.is_leader == Some(true)).map(|server| server.endpoint.clone()),
             ..Self::default()

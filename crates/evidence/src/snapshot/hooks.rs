@@ -38,7 +38,7 @@ impl Hook {
 impl ClusterSnapshot {
     /// Whether a member has this hook. Only its own configuration can show that it has none.
     pub fn has_hook(&self, member: &str, hook: Hook) -> Option<bool> {
-        let dynamic = self.dcs.as_ref().and_then(|dcs| dcs.keys.get("config")?.json.as_deref());
+        let dynamic = self.written_config();
         if dynamic.is_some_and(|dynamic| hook.is_in(dynamic)) {
             return Some(true);
         }

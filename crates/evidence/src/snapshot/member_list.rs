@@ -10,7 +10,7 @@ use patrolint_formats::table::is_heading;
 use patrolint_logs::material::Material;
 use patrolint_logs::timeline::LogEvent;
 use patrolint_model::behaviour::Behaviours;
-use patrolint_model::cluster::{Cluster, Member, is_leader_role};
+use patrolint_model::cluster::{Cluster, Member, MemberRole, ReplicationState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::unknown::{Unknown, UnknownKind};
@@ -54,15 +54,13 @@ impl MemberList {
     /// Reads the tree of a table, or of the response to `GET /cluster`.
     pub(crate) fn of(tree: &Node, place: (String, usize)) -> Self {
         let rows = tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
-        let text = |row: &Node, field: &str| {
-            row.get(field).and_then(Node::as_str).unwrap_or_default().to_lowercase().replace(' ', "_")
-        };
+        let role = |row: &Node| MemberRole::printed_as(row.get("role").and_then(Node::as_str).unwrap_or_default());
         let has_field = |field: &str| rows.iter().any(|row| row.get(field).is_some());
-        let is_quorum = rows.iter().any(|row| text(row, "role") == "quorum_standby");
-        let streams = rows.iter().any(|row| matches!(&*text(row, "state"), "streaming" | "in_archive_recovery"));
+        let is_quorum = rows.iter().any(|row| role(row) == MemberRole::QuorumStandby);
+        let streams = rows.iter().filter_map(ReplicationState::of_row).any(|state| state.replaces_running());
         let has_positions = has_field("receive_lsn") || has_field("replay_lsn");
         let has_sites = has_field("site") || tree.get("site").is_some();
-        let is_promoting = rows.iter().any(|row| text(row, "role") == "promoted");
+        let is_promoting = rows.iter().any(|row| role(row) == MemberRole::Promoted);
         let minimums = [
             (streams, SHOWS_STREAMING),
             (has_field("pending_restart_reason"), SHOWS_RESTART_REASON),
@@ -82,7 +80,7 @@ impl MemberList {
         if tree.get("omits_identifier").is_some() && releases.iter().any(|it| WITHOUT_IDENTIFIER.contains(it)) {
             releases.retain(|release| WITHOUT_IDENTIFIER.contains(release));
         }
-        let standbys = rows.iter().filter(|row| matches!(&*text(row, "role"), "sync_standby" | "quorum_standby"));
+        let standbys = rows.iter().filter(|row| role(row).is_listed_in_sync());
         let name = |row: &Node| Some(row.get("name").or_else(|| row.get("member"))?.as_str()?.to_owned());
         Self {
             standbys: standbys.filter_map(name).collect(),
@@ -98,7 +96,9 @@ impl MemberList {
 pub(crate) fn misses_keys(tree: &Node) -> bool {
     let rows = tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
     let has_data = |row: &Node| row.get("tl").or_else(|| row.get("timeline")).is_some();
-    let leads = |row: &Node| row.get("role").and_then(Node::as_str).is_some_and(is_leader_role);
+    let leads = |row: &Node| {
+        row.get("role").and_then(Node::as_str).is_some_and(|role| MemberRole::printed_as(role).is_listed_as_leader())
+    };
     tree.get("uninitialized").is_some() && rows.iter().any(has_data) && !rows.iter().any(leads)
 }
 
@@ -116,7 +116,9 @@ pub(crate) fn unknown_roles(tree: &Node) -> BTreeSet<String> {
     };
     let printed = |role: &str| role.split('_').map(capitalised).collect::<Vec<_>>().join(" ");
     // The beginning of a role is left in a table whose lines are cut off.
-    let is_known = |role: &str| is_leader_role(role) || MEMBER_ROLES.iter().any(|known| known.starts_with(role));
+    let is_known = |role: &str| {
+        MemberRole::printed_as(role).is_listed_as_leader() || MEMBER_ROLES.iter().any(|known| known.starts_with(role))
+    };
     let roles = rows.iter().filter_map(|row| row.get("role")?.as_str()).map(printed);
     roles.filter(|role| is_heading(role) && !is_known(role)).collect()
 }
@@ -164,13 +166,13 @@ impl ClusterSnapshot {
         }
         let behaviours = Behaviours::of(PatroniVersion::newest());
         let Ok(cluster) = Cluster::load(&dcs.keys, behaviours) else { return false };
-        let runs = |member: &Member| member.state.as_deref() == Some("running");
+        let runs = Member::is_running;
         let Some(leader) = self.leader().and_then(|name| cluster.member(name)).filter(|leader| runs(leader)) else {
             return false;
         };
         // Older releases show every replica as "running", so only a replica without lag is known to stream.
         let streams = |member: &Member| match &member.replication_state {
-            Some(state) => state == "streaming",
+            Some(state) => *state == ReplicationState::Streaming,
             None => {
                 list.releases.first() < Some(&SHOWS_STREAMING)
                     && member.lsn.is_some_and(|lsn| cluster.last_lsn - lsn <= dcs.lag_rounding_bytes)

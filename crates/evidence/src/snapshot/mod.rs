@@ -3,6 +3,7 @@
 pub mod capture_additions;
 pub mod checkout;
 pub mod dcs_servers;
+mod dynamic;
 pub mod hooks;
 pub mod inferred_releases;
 pub mod input_assumptions;
@@ -95,6 +96,8 @@ pub struct Snapshot {
     pub gaps: Vec<Unknown>,
     /// What a capture adds to its logs.
     pub additions: std::sync::Arc<capture_additions::CaptureAdditions>,
+    /// Whether one of the files that were read is a log.
+    pub has_logs: bool,
     /// Whether a capture has collected logs itself, after the state.
     pub has_collected_logs: bool,
     /// Whether a diagnosis will use the logs.
@@ -332,14 +335,27 @@ pub struct Dcs {
     pub has_whole_sync: bool,
     /// Settings of the dynamic configuration that a view shows without the others.
     pub settings: Mapping,
-    /// What the dump itself lacks, in words: then a key that is not there may yet exist.
-    pub incomplete: Option<String>,
+    /// What the dump itself lacks. A key that is not there may then exist.
+    pub incomplete: Option<Incomplete>,
+    /// Whether one server gave the keys without a majority. No key expires then, so the leader key outlives the primary.
+    pub is_unconfirmed: bool,
     /// Why the data may be stale or inconsistent, in words: for example, it was read without a majority.
     pub doubts: Vec<String>,
     /// The columns and roles in a list of members that no known release prints, such as `the column Zone` or `the role Witness`.
     pub unknown_parts: Vec<String>,
     /// What controls the pod of each member, in Kubernetes.
     pub owners: BTreeMap<String, PodOwner>,
+}
+
+/// Why a dump may lack keys.
+#[derive(Clone, Debug, PartialEq, Eq, strum::Display)]
+pub enum Incomplete {
+    /// It has a single key, as `etcdctl get KEY` prints it.
+    #[strum(to_string = "it holds one key alone")]
+    OneKey,
+    /// Any other reason, in words.
+    #[strum(to_string = "{0}")]
+    Because(String),
 }
 
 /// Which keys an input would show if they existed: only then is the absence of one a fact.
@@ -369,11 +385,6 @@ impl Dcs {
             Extent::Only(keys) => keys.contains(if key.starts_with("members/") { "members/" } else { key }),
         };
         self.keys.contains_key(key) || self.stated.contains(key) || is_shown && self.incomplete.is_none()
-    }
-
-    /// Whether one server gave the keys without a majority. No key expires then, so the leader key outlives the primary.
-    pub fn is_unconfirmed(&self) -> bool {
-        self.doubts.iter().any(|doubt| doubt.starts_with(patrolint_formats::dump::UNCONFIRMED))
     }
 
     /// Whether it comes from objects of Kubernetes, and the one with the leader key is not among them.
@@ -426,10 +437,17 @@ pub enum RestAnswer {
     Unreachable {
         /// The reason in the input.
         reason: String,
+        /// Whether it refused the request because patrolint did not show it the client certificate. It runs then.
+        wants_withheld_certificate: bool,
     },
 }
 
 impl RestAnswer {
+    /// A member that did not answer for this reason.
+    pub fn unreachable(reason: impl Into<String>) -> Self {
+        Self::Unreachable { reason: reason.into(), wants_withheld_certificate: false }
+    }
+
     /// The body; `None`: nobody answered, or not with JSON.
     pub(crate) fn body(&self) -> Option<&Node> {
         match self {

@@ -46,7 +46,7 @@ impl ClusterSnapshot {
         match observation.kind {
             Observed::Silence => {
                 let reason = observation.get("reason")?.to_owned();
-                self.rest.entry(member.clone()?).or_insert(RestAnswer::Unreachable { reason });
+                self.rest.entry(member.clone()?).or_insert(RestAnswer::unreachable(reason));
             }
             Observed::Fragment => {
                 let (field, text) = (observation.get("field")?, observation.get("value")?);

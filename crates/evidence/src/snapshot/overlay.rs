@@ -225,7 +225,7 @@ impl Overlaid {
                     json.iter_mut().for_each(|json| json.renumber(by));
                     RestAnswer::Answered { source: source.renumbered(by), json }
                 }
-                RestAnswer::Unreachable { reason } => RestAnswer::Unreachable { reason: reason.clone() },
+                silence @ RestAnswer::Unreachable { .. } => silence.clone(),
             };
             cluster.rest.insert(member.clone(), answer);
         }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use patrolint_model::cluster::slot_name_from_member_name;
-use patrolint_model::probe::{CONNECTION, Probe, ProbeLayer, REPLICA_LOGINS};
+use patrolint_model::probe::{FailedLogin, Probe, ProbeLayer, REPLICA_LOGINS};
 use patrolint_model::typed_time::recorded_seconds;
 
 use crate::snapshot::ClusterSnapshot;
@@ -23,7 +23,7 @@ pub struct Probes {
     /// The servers that answered, by member.
     pub sql: BTreeMap<String, Probe>,
     /// Why a server was not read, by member.
-    pub unreached: BTreeMap<String, String>,
+    pub unreached: BTreeMap<String, FailedLogin>,
     /// The hosts, by member.
     pub hosts: BTreeMap<String, Probe>,
     /// Other programs, each with the name of its file.
@@ -86,11 +86,11 @@ impl Probes {
 
     /// Adds a probe of a member. Of two the later one counts, and an answer counts before a failure.
     pub fn add(&mut self, member: String, mut probe: Probe) {
-        let known = match (probe.layer, probe.errors.get(CONNECTION)) {
+        let known = match (probe.layer, &probe.failed_login) {
             (ProbeLayer::Tool, _) => return self.tools.push((member, probe)),
-            (ProbeLayer::Sql, Some(reason)) => {
+            (ProbeLayer::Sql, Some(login)) => {
                 if !self.sql.contains_key(&member) {
-                    self.unreached.insert(member, reason.clone());
+                    self.unreached.insert(member, login.clone());
                 }
                 return;
             }

@@ -14,7 +14,7 @@ use patrolint_formats::forms::psql::lsn;
 use patrolint_logs::sync::Sync;
 use patrolint_model::behaviour::Behaviours;
 use patrolint_model::bounds::MAX_DOCUMENT_BYTES;
-use patrolint_model::cluster::is_leader_role;
+use patrolint_model::cluster::{MemberRole, PostgresState, ReplicationState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::source_map::SourceId;
@@ -151,7 +151,7 @@ impl ClusterSnapshot {
             };
             fields.entries.push(entry("xlog_location", Value::Int(position), *span));
             if is_streaming {
-                fields.entries.push(entry("replication_state", Value::String("streaming".into()), *span));
+                fields.entries.push(entry("replication_state", ReplicationState::Streaming.into(), *span));
             }
         }
         for name in ["status", "optime/leader"] {
@@ -178,8 +178,7 @@ impl ClusterSnapshot {
             self.rest.keys().filter(|name| **name != leader && url(name).as_ref() == Some(&shared)).cloned().collect();
         for name in others {
             let Some(RestAnswer::Answered { json: Some(answer), .. }) = self.rest.get_mut(&name) else { continue };
-            let role = answer.get("role").and_then(Node::as_str);
-            let is_leader = matches!(role, Some("master" | "primary" | "standby_leader"));
+            let is_leader = MemberRole::of(answer).is_some_and(|role| role.leads());
             let of_patroni = answer.get_mut("patroni").filter(|_| is_leader);
             if let Some(Node { value: Value::Mapping(fields), span, .. }) = of_patroni
                 && fields.get("name").is_none()
@@ -309,12 +308,12 @@ fn cluster(source: SourceId, tree: &Node, text: &str, lag_rounding_bytes: i128) 
 /// What a view of all members shows of the dynamic configuration.
 fn settings(tree: &Node, members: &[Shows<'_>]) -> Mapping {
     let pause = tree.as_mapping().and_then(|tree| tree.entry("pause")).cloned();
-    let of_role = |role: &str, name: &str, value: Value| {
+    let of_role = |role: MemberRole, name: &str, value: Value| {
         let member = members.iter().find(|member| member.role == role)?;
         Some(entry(name, value, member.node.get("role")?.span))
     };
-    let quorum = of_role("quorum_standby", "synchronous_mode", Value::String("quorum".into()));
-    let standby = of_role("standby_leader", "standby_cluster", Value::Null).map(|mut entry| {
+    let quorum = of_role(MemberRole::QuorumStandby, "synchronous_mode", Value::String("quorum".into()));
+    let standby = of_role(MemberRole::StandbyLeader, "standby_cluster", Value::Null).map(|mut entry| {
         let host = self::entry("host", Value::String("unknown".into()), entry.value.span);
         entry.value.value = Value::Mapping(Mapping { entries: vec![host] });
         entry
@@ -326,7 +325,7 @@ fn settings(tree: &Node, members: &[Shows<'_>]) -> Mapping {
 struct Shows<'a> {
     node: &'a Node,
     name: &'a str,
-    role: &'a str,
+    role: MemberRole,
 }
 
 fn member_name(entry: &Node) -> Option<&Node> {
@@ -335,13 +334,16 @@ fn member_name(entry: &Node) -> Option<&Node> {
 
 impl<'a> Shows<'a> {
     fn of(node: &'a Node) -> Option<Self> {
-        let text = |field: &str| node.get(field).and_then(Node::as_str);
         let name = member_name(node)?.as_str().filter(|name| !name.is_empty() && !name.contains('/'))?;
-        Some(Self { node, name, role: text("role").unwrap_or_default() })
+        Some(Self {
+            node,
+            name,
+            role: MemberRole::printed_as(node.get("role").and_then(Node::as_str).unwrap_or_default()),
+        })
     }
 
     fn is_leader(&self) -> bool {
-        is_leader_role(self.role)
+        self.role.is_listed_as_leader()
     }
 
     fn site(&self) -> Option<&'a Entry> {
@@ -349,7 +351,7 @@ impl<'a> Shows<'a> {
     }
 
     fn is_sync_standby(&self) -> bool {
-        matches!(self.role, "sync_standby" | "quorum_standby")
+        self.role.is_listed_in_sync()
     }
 
     /// How far it is behind the leader, in bytes; `None`: unknown, or it is the leader.
@@ -375,20 +377,22 @@ impl<'a> Shows<'a> {
             let mut put = |name: &str, value: Value| entries.push(renamed(entry, name, value));
             match name {
                 name if KEPT.contains(&name) => put(name, entry.value.value.clone()),
-                "state" => match entry.value.as_str() {
-                    Some(state @ ("streaming" | "in archive recovery")) => {
-                        put("state", Value::String("running".into()));
-                        put("replication_state", Value::String(state.into()));
+                "state" => match ReplicationState::of_row(self.node) {
+                    Some(state) if state.replaces_running() => {
+                        put("state", PostgresState::Running.into());
+                        put("replication_state", state.into());
                     }
                     _ => put("state", entry.value.value.clone()),
                 },
                 "role" => {
-                    let role = match self.role {
-                        "leader" => "primary",
-                        "sync_standby" | "quorum_standby" => "replica",
-                        role => role,
+                    let role = match &self.role {
+                        MemberRole::Leader => MemberRole::Primary,
+                        role if role.is_listed_in_sync() => MemberRole::Replica,
+                        // An unknown role keeps its spelling.
+                        MemberRole::Other(_) => MemberRole::Other(entry.value.as_str().unwrap_or_default().into()),
+                        role => role.clone(),
                     };
-                    put("role", Value::String(role.into()));
+                    put("role", role.into());
                 }
                 "host" => {
                     let port = self.node.get("port").map_or_else(|| "5432".to_owned(), |port| python::str(&port.value));

@@ -1,6 +1,7 @@
 //! What it means that a member's REST API was not reached: that depends on where the reader of the input was.
 
 use patrolint_model::cluster::Member;
+use patrolint_model::cluster::{MemberRole, PostgresState, ReplicationState};
 use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::version::PatroniVersion;
@@ -50,11 +51,10 @@ impl ClusterSnapshot {
         let streams = |name: &String| {
             let node = Node::of(Some(self), Some(name), None, Given::default());
             let answer = node.rest?.own(name)?;
-            let text = |field: &str| answer.get(field)?.as_str();
             let is_direct = ["replicatefrom", "nostream"].iter().all(|tag| answer.at(&["tags", tag]).is_none());
-            let is_witness = is_direct && text("state") == Some("running") && text("role") == Some("replica");
-            (is_witness && REPORTS_STREAMING <= node.release.value()?)
-                .then(|| text("replication_state") == Some("streaming"))
+            let is_witness =
+                is_direct && PostgresState::runs(answer) && MemberRole::of(answer) == Some(MemberRole::Replica);
+            (is_witness && REPORTS_STREAMING <= node.release.value()?).then(|| ReplicationState::streams(answer))
         };
         self.rest.keys().filter_map(streams).max() == Some(false)
     }

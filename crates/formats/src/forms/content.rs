@@ -39,7 +39,7 @@ pub enum Content {
     /// The answer of `GET /patroni`.
     Member(MemberAnswer),
     /// The members whose REST API was queried for `/patroni` and did not answer, each with the reason.
-    Silent(Vec<(String, String)>),
+    Silent(Vec<SilentMember>),
     /// Another member's view of the cluster.
     View(View),
     /// A local configuration, or a part of one.
@@ -396,4 +396,15 @@ impl View {
         let listed = self.body.tree.get("members").and_then(Node::as_sequence).unwrap_or_default();
         listed.iter().filter_map(|member| member.get("name").or_else(|| member.get("member"))?.as_str())
     }
+}
+
+/// A member whose REST API gave no answer to a capture.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct SilentMember {
+    /// The name of the member.
+    pub name: String,
+    /// The cause, for people.
+    pub reason: String,
+    /// Whether it refused the request because patrolint did not show it the client certificate.
+    pub wants_withheld_certificate: bool,
 }

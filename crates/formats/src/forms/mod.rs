@@ -87,12 +87,12 @@ use patrolint_model::syntax::tree::{Mapping, Node, Value, size_of_json};
 use patrolint_model::syntax::yaml;
 
 use crate::dump::{KeyDump, Malformed};
-use crate::format_version::NewerFormat;
 use crate::forms::content::{Body, Configuration, Content, Document};
 use crate::forms::names::Names;
 use crate::forms::problem::{DocumentError, Problem};
 use crate::input::text::{DecodedText, TextEncoding};
 use crate::input::{RawFile, Unread, may_matter, text};
+use crate::stored::NewerFormat;
 use crate::{grave, pasted, pasted_report};
 
 pub use crate::forms::magic::is_text_with_zeros;
@@ -586,7 +586,9 @@ mod tests {
                 Content::Leases(leases) => format!("{} leases", leases.len()),
                 Content::Servers(servers) => format!("{} servers", servers.len()),
                 Content::Member(answer) => format!("member {:?} of {:?}", answer.name, answer.scope),
-                Content::Silent(members) => format!("silent {members:?}"),
+                Content::Silent(members) => {
+                    format!("silent {:?}", Vec::from_iter(members.iter().map(|it| (&it.name, &it.reason))))
+                }
                 Content::View(view) => format!("{:?} of {:?}", view.kind, view.scope),
                 Content::Unfinished(configurations) => format!("{} unfinished", configurations.len()),
                 Content::Configuration(configuration) => match configuration.tree {

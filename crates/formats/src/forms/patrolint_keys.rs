@@ -13,6 +13,7 @@ use crate::dump::{DcsKind, DumpedKey, KeyDump, Malformed, StoredValue, integer, 
 use crate::forms::content::Content;
 use crate::forms::problem::Problem;
 use crate::forms::{Form, Shape, Text, keys};
+use crate::stored::captures::stands_for_unconfirmed_keys;
 
 pub(super) const FORM: Form = Form {
     name: "keys that patrolint read from a DCS",
@@ -32,6 +33,10 @@ fn read_keys(document: &Node) -> Result<KeyDump, Malformed> {
     let mut dump = KeyDump::new(kind.unwrap_or(DcsKind::Unknown), dump::Form::Native);
     dump.revision = unsigned(document.get("revision"));
     dump.doubts = texts(document.get("doubts"));
+    dump.is_unconfirmed = match document.get("is_unconfirmed") {
+        Some(stored) => matches!(stored.value, Value::Bool(true)),
+        None => dump.doubts.iter().any(|doubt| stands_for_unconfirmed_keys(doubt)),
+    };
     dump.incomplete = document.get("incomplete").and_then(Node::as_str).map(str::to_owned);
     let keys = document.get("keys").and_then(Node::as_mapping);
     for entry in keys.ok_or_else(|| Malformed::at(document, "keys is not an object"))?.effective() {

@@ -1,10 +1,11 @@
 //! Probes, as a capture stores them and as the script of `patrolint sql` prints them.
 
-use patrolint_model::probe::{LINE_START, Probe};
+use patrolint_model::probe::LINE_START;
 
 use crate::forms::content::Content;
 use crate::forms::problem::Problem;
 use crate::forms::{Form, Shape, Text};
+use crate::stored::captures::read_probes;
 
 /// The probe of a server is about 20 KiB.
 const MAX_PROBE_BYTES: usize = 4 << 20;
@@ -29,6 +30,6 @@ pub(super) fn content(text: &str) -> Result<Content, Problem> {
     if MAX_PROBE_BYTES < text.len() {
         return Err(Problem::Exceeds(format!("it is larger than {} MiB", MAX_PROBE_BYTES >> 20)));
     }
-    let probes = Probe::read_all(text);
+    let probes = read_probes(text);
     probes.map(Content::Probes).map_err(|error| Problem::Malformed { form: FORM.name, reason: error.to_string() })
 }

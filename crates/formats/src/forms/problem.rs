@@ -2,7 +2,7 @@
 
 use patrolint_model::source_map::Position;
 
-use crate::format_version::NewerFormat;
+use crate::stored::NewerFormat;
 
 /// What is wrong with a text that has zero bytes.
 pub const ZEROS: &str = "it has zero bytes, as UTF-16 without a byte order mark does; save it as UTF-8";

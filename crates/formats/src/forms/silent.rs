@@ -3,9 +3,10 @@
 use patrolint_model::secrets;
 use patrolint_model::syntax::tree::{Node, Value};
 
-use crate::forms::content::Content;
+use crate::forms::content::{Content, SilentMember};
 use crate::forms::problem::Problem;
 use crate::forms::{Form, Shape, Text};
+use crate::stored::captures::stands_for_withheld_certificate;
 
 pub(super) const FORM: Form = Form {
     name: "the status of REST requests",
@@ -24,7 +25,12 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
         let status = entry.value.get("/patroni")?.as_mapping()?;
         if matches!(status.get("status")?.value, Value::Null) {
             let reason = status.get("error").and_then(Node::as_str).unwrap_or("no answer");
-            silent.push((entry.key.as_str()?.to_owned(), secrets::prose::mask(reason)));
+            let wants_withheld_certificate = match status.get("wants_withheld_certificate") {
+                Some(stored) => matches!(stored.value, Value::Bool(true)),
+                None => stands_for_withheld_certificate(reason),
+            };
+            let name = entry.key.as_str()?.to_owned();
+            silent.push(SilentMember { name, reason: secrets::prose::mask(reason), wants_withheld_certificate });
         }
     }
     Some(Ok(Content::Silent(silent)))

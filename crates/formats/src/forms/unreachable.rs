@@ -4,10 +4,10 @@ use patrolint_model::secrets;
 
 use crate::dump;
 use crate::dump::{DcsKind, KeyDump};
-use crate::format_version::stands_for_empty_dcs;
 use crate::forms::content::Content;
 use crate::forms::problem::Problem;
 use crate::forms::{Form, Shape, Text};
+use crate::stored::captures::stands_for_empty_dcs;
 
 pub(super) const FORM: Form = Form {
     name: "the reason why the DCS did not answer",

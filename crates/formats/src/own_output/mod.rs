@@ -7,6 +7,8 @@ mod json;
 
 use sha2::{Digest, Sha256};
 
+use crate::stored::scripts::is_early_script;
+
 /// What a failed run leaves in place of a report whose format cannot express a failure.
 pub const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and printed the reason";
 
@@ -128,19 +130,6 @@ pub(crate) fn is_coverage(line: &str) -> bool {
     layers.is_some_and(|layers| layers.starts_with("the ") || layers.starts_with("PostgreSQL"))
 }
 
-/// Whether it is what early releases wrote instead of a script if they had no verdict. It only prints that, and exits.
-pub fn is_early_stub(text: &str) -> bool {
-    let commands = Vec::from_iter(text.lines().filter(|line| !line.starts_with('#')).take(3));
-    let [print, "exit 1" | "exit 2"] = commands[..] else { return false };
-    let message = print.strip_prefix(r"printf '%s\n' '").unwrap_or_default();
-    text.starts_with("#!/bin/sh\n") && (message.starts_with(NO_REPORT) || message.starts_with("UNDETERMINED: "))
-}
-
-/// The scripts of early releases have no checksum. Like a report, they end with what was checked.
-fn is_early_script(text: &str) -> bool {
-    text.starts_with("#!/bin/sh\n") && (ends_with_coverage(text, "# ") || is_early_stub(text))
-}
-
 fn is_prometheus(text: &str) -> bool {
     text.starts_with("# HELP patrolint_state ") && text.lines().all(is_own_metric)
 }
@@ -194,7 +183,7 @@ fn is_finding_code(code: &str) -> bool {
     code == "input" || (digits.len() == 3 && digits != code && digits.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-fn ends_with_coverage(text: &str, comment: &str) -> bool {
+pub(crate) fn ends_with_coverage(text: &str, comment: &str) -> bool {
     split_last_line(text).1.strip_prefix(comment).is_some_and(is_coverage)
 }
 

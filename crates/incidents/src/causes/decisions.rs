@@ -66,7 +66,7 @@ fn filled_in(page: &CausePage, cause: &Cause, names: &Value) -> Result<Option<De
         let mut found = Vec::new();
         for template in templates {
             if holds(&template.when)? {
-                found.push(Advice { text: text(&template.text)?, run: template.run.as_ref().map(text).transpose()? });
+                found.push(template.advice(text(&template.text)?, template.run.as_ref().map(text).transpose()?));
             }
         }
         Ok(found)

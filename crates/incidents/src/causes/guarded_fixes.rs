@@ -2,6 +2,8 @@
 
 use patrolint_answer::coverage::words::lost_guarantee;
 use patrolint_lint::advice::guard::{Guard, verb};
+use patrolint_model::command::CommandLine;
+use patrolint_model::problem::VoidedGuarantee;
 
 use crate::diagnosis::chain::Explanation;
 
@@ -11,10 +13,20 @@ pub(crate) fn check_fixes(guard: &Guard<'_>, explanations: &mut [Explanation]) {
     let is_member = |name: &str| guard.cluster.has_member(name);
     for explanation in explanations {
         let target = guard.cluster.command_target(explanation.chain.first().and_then(|link| link.member.as_deref()));
-        explanation.commands.iter_mut().for_each(|command| _ = target.complete(command, &is_member));
+        for command in &mut explanation.commands {
+            let mut line = CommandLine::parse(std::mem::take(command));
+            line.aim_at(&target);
+            *command = line.into();
+        }
         for advice in explanation.fixes.iter_mut().chain(&mut explanation.prevention) {
-            let commands = advice.run.as_mut().map(|run| target.complete(run, &is_member)).unwrap_or_default();
-            let Some((kind, voided)) = guard.objection_to(&commands, |it| !it.is_transient) else { continue };
+            if let Some(line) = &mut advice.run {
+                line.aim_at(&target);
+                line.keep_members(is_member);
+            }
+            let lasts = |it: &VoidedGuarantee| !it.is_transient;
+            let objection = guard.objection_to(advice.run.iter().flat_map(CommandLine::commands), lasts);
+            let objection = objection.or_else(|| guard.objection_to_instructions(&advice.instructions, lasts));
+            let Some((kind, voided)) = objection else { continue };
             let (verb, code, reason) = (verb(kind), &voided.code, lost_guarantee(voided));
             advice.text =
                 format!("Before you {verb}, fix {code}, or {reason}. Run patrolint check to see how. {}", advice.text);

@@ -215,7 +215,7 @@ impl Observations {
             observations.state("sql.row", host.as_deref().filter(|host| members.contains(host)), fields);
         }
         for finding in findings {
-            let asked = setting_names(&finding.message).find(|name| ticket.mentioned.contains(*name));
+            let asked = settings_of(finding, snapshot).find(|name| ticket.mentioned.contains(*name));
             let is_on_topic = ticket.has_wal_growth && finding.has(Trait::KeepsWal);
             if finding.severity == Severity::Note && asked.is_none() && !is_on_topic {
                 continue;
@@ -472,4 +472,10 @@ fn yes_or_no(is_so: bool) -> Option<String> {
 fn is_burst(event: &LogEvent) -> bool {
     let micros = event.time.zip(event.until).map(|(first, last)| last.micros() - first.micros());
     event.is_error() && 5 <= event.count && micros.is_some_and(|micros| micros <= 2 * SECOND * (event.count as i64 - 1))
+}
+
+/// The settings that a finding is about: those among its subjects, and the keys that it points at.
+fn settings_of<'a>(finding: &'a Problem, snapshot: &'a Snapshot) -> impl Iterator<Item = &'a str> {
+    let keys = finding.labels.iter().filter_map(|label| snapshot.sources.key_at(label.span));
+    finding.subject.iter().map(String::as_str).chain(keys).flat_map(setting_names)
 }

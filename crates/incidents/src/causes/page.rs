@@ -5,8 +5,11 @@ use std::sync::OnceLock;
 
 use serde::{Deserialize, Deserializer};
 
+use patrolint_formats::stored::pages::undeclared_actions;
 use patrolint_lint::expression::Compiled;
 use patrolint_logs::message::catalogue::NAMED;
+use patrolint_model::action::{ActionKind, Advice};
+use patrolint_model::command::CommandLine;
 
 use crate::diagnosis::Action;
 
@@ -134,6 +137,20 @@ pub struct AdviceTemplate {
     /// When it is advised.
     #[serde(default, deserialize_with = "expression")]
     pub(crate) when: Option<String>,
+    /// What a user's page mentions here without a command that patrolint understands.
+    #[serde(skip)]
+    instructions: Vec<ActionKind>,
+}
+
+impl AdviceTemplate {
+    /// The advice from what its templates have rendered.
+    pub(crate) fn advice(&self, text: String, run: Option<String>) -> Advice {
+        let run = run.map(CommandLine::parse);
+        // The command has the members, so it is the better one to guard.
+        let instructions =
+            self.instructions.iter().filter(|action| !run.as_ref().is_some_and(|line| line.does(**action)));
+        Advice { text, instructions: instructions.copied().collect(), run }
+    }
 }
 
 /// The events that the words `starts`, `streams` and `loops` stand for in `ends`.
@@ -186,7 +203,7 @@ impl CausePage {
         split(text).is_some_and(|(front, _)| front.lines().any(|line| line.starts_with("event:")))
     }
 
-    /// Reads a page.
+    /// Reads a user's page.
     ///
     /// # Errors
     ///
@@ -194,7 +211,12 @@ impl CausePage {
     pub(crate) fn read(text: &str) -> Result<Self, String> {
         let text = text.replace("\r\n", "\n");
         let (front, markdown) = split(&text).ok_or("the front matter has to stand between two lines ---")?;
-        Self::new(serde_yaml::from_str(front).map_err(|error| error.to_string())?, markdown)
+        let mut front: FrontMatter = serde_yaml::from_str(front).map_err(|error| error.to_string())?;
+        for advice in front.fix.iter_mut().chain(&mut front.prevent) {
+            let run = advice.run.as_deref().unwrap_or_default();
+            advice.instructions = undeclared_actions(&format!("`{run}` {}", advice.text.replace('`', "")));
+        }
+        Self::new(front, markdown)
     }
 
     /// Reads a page whose front matter the build has turned into one line of JSON.

@@ -2,7 +2,7 @@
 
 use patrolint_formats::log::Stamp;
 use patrolint_model::action::Advice;
-use patrolint_model::command::CommandTarget;
+use patrolint_model::command::{CommandLine, CommandTarget};
 use patrolint_model::syntax::shell::quoted;
 
 use crate::diagnosis::Check;
@@ -13,21 +13,22 @@ pub(crate) fn inquiry(check: &Check, target: &CommandTarget) -> Advice {
     let on = |node: &Option<String>| node.as_ref().map(|node| format!(" on {node}")).unwrap_or_default();
     match check {
         Check::Ask { url, from } => {
-            command(format!("Test this address{}.", on(from)), format!("curl -s {}", quoted(url)))
+            command(format!("Test this address{}.", on(from)), CommandLine::plain(format!("curl -s {}", quoted(url))))
         }
-        Check::Log { node, at } => {
-            command(format!("Read Patroni's log{}.", on(node)), format!("journalctl -u {unit}{}", around(*at)))
-        }
+        Check::Log { node, at } => command(
+            format!("Read Patroni's log{}.", on(node)),
+            CommandLine::plain(format!("journalctl -u {unit}{}", around(*at))),
+        ),
         Check::PostgresqlLog(node) => command(
             format!("Read the newest file in PostgreSQL's log_directory{}, and Patroni's log.", on(node)),
-            format!("journalctl -u {unit} -n 200"),
+            CommandLine::plain(format!("journalctl -u {unit} -n 200")),
         ),
         Check::Archiver(node) => command(
             format!("Read PostgreSQL's log{} for that time, and check the archiver.", on(node)),
-            "psql -c 'SELECT * FROM pg_stat_archiver'".to_owned(),
+            CommandLine::plain("psql -c 'SELECT * FROM pg_stat_archiver'"),
         ),
         Check::ControlData(node) => {
-            command(format!("Read the control data{}.", on(node)), "pg_controldata DATA_DIR".to_owned())
+            command(format!("Read the control data{}.", on(node)), CommandLine::plain("pg_controldata DATA_DIR"))
         }
         Check::Configuration => command("Check the dynamic configuration.", target.patronictl("show-config", "")),
         Check::List => {
@@ -42,6 +43,6 @@ fn around(at: Option<Stamp>) -> String {
     at.and_then(|at| at.before(SECONDS_BEFORE)).map(|since| format!(" --since '{since}'")).unwrap_or_default()
 }
 
-pub(super) fn command(text: impl Into<String>, run: String) -> Advice {
-    Advice { text: text.into(), run: Some(run) }
+pub(super) fn command(text: impl Into<String>, run: CommandLine) -> Advice {
+    Advice::new(text, Some(run))
 }

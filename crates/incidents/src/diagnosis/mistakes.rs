@@ -21,18 +21,6 @@ pub(crate) fn mistakes_in_settings(registry: &Registry, findings: &[Problem]) ->
         .filter(is_mistake)
         .filter(|finding| messages.insert(&finding.message))
         .take(MAX_FINDINGS)
-        .map(|finding| {
-            let mut finding = finding.clone();
-            finding.help = finding.help.take().map(as_instruction);
-            finding
-        })
+        .cloned()
         .collect()
-}
-
-/// A diagnosis prints the help after "To correct it,", where a question does not fit.
-fn as_instruction(help: String) -> String {
-    match help.strip_prefix("did you mean ").and_then(|rest| rest.split_once('?')) {
-        Some((meant, _)) => format!("write {meant} if that is what you meant"),
-        None => help,
-    }
 }

@@ -8,6 +8,7 @@ pub mod leader_change;
 mod logs_read;
 pub(crate) mod mistakes;
 pub mod order;
+pub mod outcome;
 mod quotation;
 pub(crate) mod refusal;
 pub mod report;
@@ -30,7 +31,7 @@ use patrolint_model::bounds::MAX_INCIDENTS;
 
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::leader_change::cause::Cause;
-use crate::diagnosis::leader_change::{attempt, leadership, outcome};
+use crate::diagnosis::leader_change::{attempt, leadership};
 use crate::diagnosis::refusal::RefusedRequest;
 use crate::diagnosis::session::Session;
 use crate::history::History;
@@ -227,7 +228,8 @@ impl Diagnosis {
         material.timeline.timing = facts.timing(material.timeline.timing);
         let history = Arc::new(History::of(&material));
         let attempts = attempt::find(&material.timeline.events, &history, session.tried);
-        let mut incidents = Vec::from_iter(attempts.iter().map(|attempt| outcome::incident(attempt, &history, facts)));
+        let mut incidents =
+            Vec::from_iter(attempts.iter().map(|attempt| leader_change::outcome::incident(attempt, &history, facts)));
         let refused =
             attempts.iter().zip(&incidents).filter_map(|(attempt, it)| RefusedRequest::of(attempt, it)).collect();
         incidents.extend(leadership::incidents(&material, &history, &attempts, facts));

@@ -7,8 +7,9 @@ use patrolint_logs::timing::{NEW_FAILURE, SAME_EVENT};
 use patrolint_model::unknown::Unknown;
 
 use crate::diagnosis::chain::{Explanation, is_success};
+use crate::diagnosis::outcome::{claims_recovery, has_unknown_outcome};
 use crate::diagnosis::report::{Report, is_decided};
-use crate::diagnosis::words::{claims_recovery, has_unknown_outcome, kind, total_downtime};
+use crate::diagnosis::words::{kind, total_downtime};
 use crate::diagnosis::{Action, Incident};
 
 /// A failed incident, with what decides its place in the report.

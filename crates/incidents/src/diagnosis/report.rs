@@ -1,12 +1,13 @@
 //! Diagnoses as text and JSON.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use patrolint_answer::verdict::{Answer, IncidentFacts};
 use patrolint_decision::prediction::KnownBug;
 use patrolint_evidence::assumed::Assumed;
 use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::coverage::Withdrawal;
 use patrolint_evidence::key_changes::KeyChange;
 use patrolint_evidence::snapshot::{Snapshot, UNNAMED};
 use patrolint_formats::log::Program;
@@ -145,8 +146,7 @@ impl Report {
             all.clusters.extend((scope.is_some() || leader.is_some()).then_some(cluster));
             all.diagnosis.incidents.extend(report.diagnosis.incidents);
             all.diagnosis.material.append(report.diagnosis.material);
-            report.coverage.gaps.retain(|gap| !all.coverage.gaps.contains(gap));
-            all.coverage.add_gaps(report.coverage.gaps);
+            all.coverage.add_gaps(report.coverage.gaps().iter().cloned());
             report.left_out.retain(|reason| !all.left_out.contains(reason));
             all.left_out.extend(report.left_out);
             all.findings.extend(report.findings);
@@ -185,39 +185,33 @@ impl Report {
         self.target.group = snapshot.only_group();
         let target = self.target_of(&OF_STATE);
         let reasons = self.explanations.iter_mut().flat_map(|it| &mut it.reasons);
-        for Advice { text, run } in reasons.flat_map(|it| &mut it.fixes) {
-            run.iter_mut().chain([text]).for_each(|text| _ = target.complete(text, &|_| false));
-        }
+        reasons.flat_map(|it| &mut it.fixes).flat_map(|fix| &mut fix.run).for_each(|line| line.aim_at(&target));
         let (material, mut coverage) = (&self.diagnosis.material, Coverage::of(snapshot, &[]));
         coverage.inputs_used = coverage.inputs_used.max(material.files.len());
         // A ticket has prose, and files in forms that only the reader of logs knows.
-        let is_log = |input: &String| material.files.contains(input);
         let probes = || snapshot.clusters.iter().flat_map(|cluster| &cluster.probes.incomplete);
         let is_damaged = |input: &String| {
             snapshot.problems.iter().any(|it| it.name == *input && it.is_known_form)
                 || probes().any(|it| it.file == *input)
         };
-        coverage.gaps.retain(|gap| {
-            gap.kind != UnknownKind::Broken || is_damaged(&gap.subject.to_string()) || !is_log(&gap.subject.to_string())
-        });
-        // The diagnosis has its own account of the errors in logs.
-        let has_events: HashSet<&String> =
-            material.timeline.events.iter().map(|it| &material.files[it.place.file]).collect();
-        coverage
-            .gaps
-            .retain(|gap| gap.kind != UnknownKind::Unexplained || !has_events.contains(&gap.subject.to_string()));
+        let understood = material.files.iter().filter(|file| !is_damaged(file)).map(String::as_str).collect();
+        coverage.withdraw(Withdrawal::ReadAsLogs(&understood));
+        let with_events = material.timeline.events.iter().map(|it| material.files[it.place.file].as_str()).collect();
+        coverage.withdraw(Withdrawal::Diagnosed(&with_events));
         coverage.add_gaps(snapshot.gaps.iter().cloned());
         // A pasted command or result can be the evidence of an incident. Beside one that is over, it can show a new failure.
         let is_present = self.failed().any(|(incident, it)| {
             it.is_ongoing || it.is_unconfirmed || it.is_latest || incident.is_requested() || incident.time.is_none()
         });
-        coverage.gaps.retain(|gap| gap.kind != UnknownKind::UnknownOutput || !is_present);
-        // That the DCS did not answer is then the incident, and no gap in the input.
+        if is_present {
+            coverage.withdraw(Withdrawal::OngoingIncident);
+        }
         let is_outage = |(incident, it): (&Incident, &Explanation)| {
             !it.chain.is_empty() && matches!(incident.action, Action::Outage | Action::Demotion)
         };
-        let has_outage = self.explained().any(is_outage);
-        coverage.gaps.retain(|gap| !has_outage || gap.kind != UnknownKind::NoAnswer);
+        if self.explained().any(is_outage) {
+            coverage.withdraw(Withdrawal::Outage);
+        }
         coverage.add_gaps(unexplained::gaps(
             material.unexplained.iter().map(|index| &material.timeline.events[*index]),
             &material.files,
@@ -269,12 +263,12 @@ impl Report {
 
     /// Whether a table, a dump or a probe shows that something does not work now.
     pub fn has_failing_state(&self) -> bool {
-        self.failed().any(repeats_a_finding) || self.coverage.gaps.iter().any(|gap| gap.subject == About::State)
+        self.failed().any(repeats_a_finding) || self.coverage.gaps().iter().any(|gap| gap.subject == About::State)
     }
 
     /// Whether something is wrong that no page and no rule knows.
     pub fn has_unexplained_input(&self) -> bool {
-        self.coverage.gaps.iter().any(|gap| gap.kind == UnknownKind::Unexplained && gap.subject != About::State)
+        self.coverage.gaps().iter().any(|gap| gap.kind == UnknownKind::Unexplained && gap.subject != About::State)
     }
 
     /// The sentence on all times without writes; `None` if the input shows none.

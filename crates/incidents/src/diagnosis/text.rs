@@ -12,6 +12,7 @@ use patrolint_model::action::Advice;
 
 use crate::diagnosis::chain::{ChainLink, Explanation, LinkStrength, is_success};
 use crate::diagnosis::order::{RankedFailure, kinds};
+use crate::diagnosis::outcome;
 use crate::diagnosis::quotation::cut;
 use crate::diagnosis::refusal;
 use crate::diagnosis::report::Report;
@@ -269,7 +270,9 @@ impl Text<'_> {
     fn headline(&mut self, (incident, explanation): Explained<'_>, others: &[Explained<'_>]) {
         let tone = match incident.outcome {
             _ if is_success(incident, explanation) => Tone::Good,
-            Outcome::Unknown if !explanation.is_ongoing && !words::claims_recovery(incident, explanation) => Tone::Open,
+            Outcome::Unknown if !explanation.is_ongoing && !outcome::claims_recovery(incident, explanation) => {
+                Tone::Open
+            }
             _ => Tone::Bad,
         };
         let mut text = words::subject(incident, explanation);
@@ -277,7 +280,7 @@ impl Text<'_> {
         if let Some(period) = period((incident, explanation), others).filter(|_| stands_alone) {
             text = format!("{} ({period}).", text.trim_end_matches('.'));
         }
-        self.out.verdict(tone.of(words::outcome(incident, explanation)), &text);
+        self.out.verdict(tone.of(outcome::outcome(incident, explanation).word()), &text);
     }
 
     fn chain(&mut self, explanation: &Explanation) {
@@ -301,7 +304,7 @@ impl Text<'_> {
 
     /// Each command stands on a line of its own, so that it can be copied.
     fn advice(&mut self, title: &str, all: Vec<Advice>) {
-        for (index, Advice { text, run }) in all.iter().enumerate() {
+        for (index, Advice { text, run, .. }) in all.iter().enumerate() {
             let indent = self.item(if index == 0 { title } else { "" }, 1 < all.len(), text);
             run.iter().for_each(|run| self.command(indent + 2, run));
         }

@@ -8,6 +8,7 @@ use patrolint_decision::prediction::ways::Way;
 use patrolint_evidence::snapshot::UNNAMED;
 use patrolint_formats::log::Stamp;
 use patrolint_model::action::Advice;
+use patrolint_model::command::CommandLine;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::syntax::shell::quoted;
 
@@ -15,6 +16,7 @@ use crate::diagnosis::chain::{ChainLink, ClusterName, Explanation, WritesDown};
 use crate::diagnosis::inquiry::{command, inquiry};
 use crate::diagnosis::leader_change::cause::ReasonKind::*;
 use crate::diagnosis::leader_change::cause::{Cause, Reason};
+use crate::diagnosis::outcome::outcome;
 use crate::diagnosis::refusal::words;
 use crate::diagnosis::{Action, Incident, Open, Outcome, Possible};
 
@@ -120,40 +122,6 @@ pub(crate) fn is_same(one: (&Incident, &Explanation), other: (&Incident, &Explan
     read(one) == read(other)
 }
 
-const UNKNOWN_OUTCOME: &str = "UNDETERMINED";
-
-/// Whether the input does not show how the incident ended.
-pub fn has_unknown_outcome(incident: &Incident, explanation: &Explanation) -> bool {
-    outcome(incident, explanation) == UNKNOWN_OUTCOME
-}
-
-/// Whether its headline says that the failure is over.
-pub(crate) fn claims_recovery(incident: &Incident, explanation: &Explanation) -> bool {
-    match outcome(incident, explanation) {
-        "RECOVERED" => true,
-        "UNPLANNED" => !explanation.is_promoting,
-        _ => false,
-    }
-}
-
-/// How it ended, in a word.
-pub fn outcome(incident: &Incident, explanation: &Explanation) -> &'static str {
-    match incident.outcome {
-        _ if explanation.listed_leader.is_some() => "FAILED",
-        _ if explanation.is_ongoing => "ONGOING",
-        _ if explanation.is_unconfirmed || explanation.may_be_requested => UNKNOWN_OUTCOME,
-        Outcome::Accepted if !incident.is_requested() && !explanation.is_routine => "UNPLANNED",
-        Outcome::Accepted if !explanation.chain.is_empty() && !explanation.is_routine => "RECOVERED",
-        Outcome::Accepted if incident.winner.is_some() && !explanation.is_promoting => "DONE",
-        Outcome::Accepted => "ACCEPTED",
-        Outcome::Refused => "REFUSED",
-        Outcome::Failed if incident.is_requested() => "FAILED",
-        Outcome::Failed => "RECOVERED",
-        Outcome::Unknown if explanation.has_leader_again => "RECOVERED",
-        Outcome::Unknown => UNKNOWN_OUTCOME,
-    }
-}
-
 /// A clause with a full stop, and with a capital unless it may begin with the name of a member or a setting.
 fn sentence(clause: &str) -> String {
     const OPENINGS: [&str; 19] = [
@@ -207,7 +175,7 @@ pub(crate) fn remedies(incident: &Incident, explanation: &Explanation, target: &
         if incident.gate == Some(Gate::Race) && !matches!(way.measure, Measure::BringBack(_)) {
             sentences.push(words::FENCE_FIRST.to_owned());
         }
-        Advice { text: sentences.join(" "), run: ways::command(&way.measure, target) }
+        Advice::new(sentences.join(" "), ways::command(&way.measure, target))
     };
     // The ways are in the order of their risk, and a repair comes before those that lose commits.
     let (harmless, harmful) = ways.split_at(ways.partition_point(|way| way.risk() < 2));
@@ -272,12 +240,12 @@ pub fn precautions(incident: &Incident, explanation: &Explanation) -> Vec<Advice
             };
             vec![command(
                 "Next time, test the request first. This changes nothing.",
-                format!("patrolint predict {request} --online"),
+                CommandLine::plain(format!("patrolint predict {request} --online")),
             )]
         }
         Some(Gate::Race) => vec![command(
             "Add this check to your monitoring. It fails when no replica could be promoted.",
-            "patrolint quorum --online --require 1".to_owned(),
+            CommandLine::plain("patrolint quorum --online --require 1"),
         )],
         Some(Gate::Ctl | Gate::Api) | None => Vec::new(),
     }

@@ -9,7 +9,6 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_evidence::world::World;
 use patrolint_formats::log::Stamp;
-use patrolint_model::command::commands_in;
 use patrolint_model::condition::HealthQuestion;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::{Problem, VoidedGuarantee};
@@ -143,10 +142,10 @@ pub(crate) fn logged_problem(
     let member = root.and_then(|link| link.member.clone());
     let guarantee = if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health };
     let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
-    let repair = fix.and_then(|fix| fix.run.clone());
-    let commands = repair.iter().flat_map(|text| commands_in(text, cluster.name(), &|name| cluster.has_member(name)));
+    let mut command_lines = Vec::from_iter(fix.and_then(|fix| fix.run.clone()));
+    command_lines.iter_mut().for_each(|line| line.keep_members(|name| cluster.has_member(name)));
     Some(Problem {
-        commands: commands.collect(),
+        command_lines,
         code: root.map_or("in the logs", |link| &link.code).to_owned(),
         slug: root.map(|link| link.slug.clone()).unwrap_or_default(),
         severity: if is_harming { Severity::Error } else { Severity::Warning },
@@ -159,7 +158,6 @@ pub(crate) fn logged_problem(
         is_error: is_harming,
         is_transient: true,
         is_logged: true,
-        repair,
         traits: Vec::from_iter((!explanation.has_root_cause()).then_some(Trait::Symptom)),
         ..Problem::default()
     })

@@ -18,6 +18,7 @@ use patrolint_answer::verdict::{Answer, Assessment, ClusterFacts};
 use patrolint_decision::prediction::{Prediction, Verdict};
 use patrolint_decision::quorum::sites::SiteLosses;
 use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::coverage::Withdrawal;
 use patrolint_evidence::overview::{Known, Overview, Topic};
 use patrolint_evidence::premises::Premise;
 use patrolint_evidence::snapshot::ClusterSnapshot;
@@ -102,6 +103,11 @@ impl Outlook {
 }
 
 impl Status {
+    /// What is still open if the answer is a failure.
+    pub(crate) fn coverage_beside_failure(&self) -> Coverage {
+        self.coverage.clone().without(Withdrawal::Failure)
+    }
+
     /// `report` is the result of all rules on this cluster.
     pub(crate) fn of(
         cluster: &ClusterSnapshot,
@@ -138,7 +144,7 @@ impl Status {
                 let may_hide_leader = dcs.lacks_leader_object() || (dcs.is_list_of_members() && !dcs.settles("leader"));
                 dcs.settles_state() && !may_hide_leader
             }),
-            has_logs: report.snapshot.read.iter().any(|file| file.form.starts_with("a log")),
+            has_logs: report.snapshot.has_logs,
             overview,
             group: cluster.group,
             crash,

@@ -37,7 +37,10 @@ pub(super) fn add(
 /// The help of a problem, and the notes that can state its risk.
 pub(super) fn add_advice(advised: &Problem, out: &mut Document<'_>) {
     advised.help.iter().for_each(|help| add_help(out, "Do", &one_line(help)));
-    advised.repair.iter().for_each(|command| out.command("", &one_line(command)));
+    // The help of a finding has its commands in it.
+    if advised.is_logged {
+        advised.command_lines.iter().for_each(|line| out.command("", &one_line(line)));
+    }
     if !advised.notes.is_empty() {
         out.field("Note", &*one_line(&advised.notes.join(" ")));
     }

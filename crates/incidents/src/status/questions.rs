@@ -32,7 +32,7 @@ pub fn status_of(analysis: &Analysis, findings: &check::Report<'_>) -> Result<St
     let switchover = switchover_to(None)?;
     let named = switchover.eligible_winners().first().map(|name| switchover_to(Some(name.clone()))).transpose()?;
     let claims = Claims::of(cluster, &findings.findings, &switchover.evaluation.winners, switchover.verdict);
-    let overview = Overview::of(cluster, &analysis.snapshot.sources, analysis.given);
+    let overview = Overview::of(cluster, &analysis.snapshot().sources, analysis.given);
     let mut condition = Condition::of(cluster, analysis.world(cluster), &findings.findings);
     condition.add(cluster.logged.iter().cloned());
     let crash = analysis.predict(&Question::crash())?;
@@ -44,11 +44,11 @@ pub fn status_of(analysis: &Analysis, findings: &check::Report<'_>) -> Result<St
     let with_bug = named.filter(|prediction| prediction.known_bug.is_some()).map(|prediction| prediction.verdict);
     status.refuses_named_candidates = with_bug == Some(Verdict::Refused);
     status.may_refuse_named_candidates = with_bug == Some(Verdict::Depends);
-    status.coverage.cover_predictions(&analysis.snapshot);
+    status.coverage.cover_predictions(analysis.snapshot());
     status.coverage.assumptions.extend(analysis.unknown_majors());
     status.coverage.add_gaps(claims.gaps());
     status.claims = claims;
-    if analysis.snapshot.has_unanswered_description && status.assessment().is_good() {
+    if analysis.snapshot().has_unanswered_description && status.assessment().is_good() {
         status.coverage.add_gaps([Unknown::new("the input", UnknownKind::Unexplained, UNREAD_SENTENCES)]);
     }
     Ok(status)

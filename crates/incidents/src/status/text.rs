@@ -45,7 +45,7 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         if status.condition.failure().is_some_and(|it| it.cause.is_none() && it.headline.is_logged) {
             out.field("Logs", POINTER_TO_DIAGNOSE);
         }
-        add_to_document(&status.coverage.beside_failure(), 2, detail, &mut out);
+        add_to_document(&status.coverage_beside_failure(), 2, detail, &mut out);
         return out;
     }
     out.verdict(status.assessment().cell(), &one_line(&words::summary(status)));

@@ -41,9 +41,9 @@ pub fn summary(status: &Status) -> String {
             "may be broken, because the inputs contradict each other".to_owned()
         }
         State::Unknown
-            if status.has_unread_evidence() && status.coverage.gaps.iter().any(|it| it.is_inconclusive()) =>
+            if status.has_unread_evidence() && status.coverage.gaps().iter().any(|it| it.is_inconclusive()) =>
         {
-            let is_of_logs = status.coverage.gaps.iter().any(|it| it.is_inconclusive() && it.subject != About::State);
+            let is_of_logs = status.coverage.gaps().iter().any(|it| it.is_inconclusive() && it.subject != About::State);
             format!("may be broken, because {} inconclusive", if is_of_logs { "the logs are" } else { "the input is" })
         }
         State::Unknown if status.has_unread_evidence() => {

@@ -7,8 +7,9 @@ use patrolint_evidence::snapshot::node::{Given, Origin};
 use patrolint_evidence::world::{ConfigKey, World};
 use patrolint_logs::timeline::LogEvent;
 use patrolint_logs::timing::Timing;
+use patrolint_model::cluster::PostgresState;
+use patrolint_model::config::global::GlobalConfig;
 use patrolint_model::dcs_key::DcsKey;
-use patrolint_model::syntax::python;
 use patrolint_model::version::{KNOWN_RELEASES, PatroniVersion};
 
 /// What is known of the cluster, whenever that was.
@@ -106,29 +107,22 @@ impl<'a> Facts<'a> {
         self.world.as_ref()?.leader()
     }
 
-    /// A setting of the dynamic configuration, if that is known.
-    fn setting(&self, route: &[&str]) -> Option<Option<String>> {
-        let config = self.cluster?.dcs.as_ref()?.keys.get("config")?.json.as_deref()?;
-        Some(config.at(route).map(|node| python::str(&node.value).to_lowercase()))
-    }
-
-    /// Whether a setting is on; `None`: the configuration is not known.
-    pub fn is_on(&self, route: &[&str]) -> Option<bool> {
-        let on = |value: String| matches!(value.as_str(), "true" | "on" | "always" | "yes" | "1");
-        self.setting(route).map(|value| value.is_some_and(on))
+    /// The dynamic configuration, if it is known.
+    pub fn config(&self) -> Option<GlobalConfig> {
+        self.cluster?.global_config()
     }
 
     /// The member that was stopped and had the time to report it.
     pub fn stopped_member(&self) -> Option<&'a str> {
         let keys = self.cluster?.dcs.as_ref()?.keys.iter();
-        let state = |key: &'a DcsKey| key.json.as_deref()?.get("state")?.as_str();
+        let state = |key: &DcsKey| PostgresState::of(key.json.as_deref()?);
         let mut members = keys.filter_map(|(name, key)| Some((name.strip_prefix("members/")?, state(key)?)));
-        members.find(|(_, state)| *state == "stopped").map(|(name, _)| name)
+        members.find(|(_, state)| *state == PostgresState::Stopped).map(|(name, _)| name)
     }
 
     /// `maximum_lag_on_failover` in bytes, if the configuration is known.
     pub fn maximum_lag(&self) -> Option<i128> {
-        self.setting(&[])?;
+        self.cluster?.written_config()?;
         Some(self.world.as_ref()?.read_by_leader().config().maximum_lag_on_failover)
     }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use patrolint_answer::coverage::words::lost_guarantee;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_model::action::ActionKind;
-use patrolint_model::command::{Command, commands_in};
+use patrolint_model::command::{Command, CommandLine};
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::{Problem, VoidedGuarantee};
 
@@ -32,16 +32,16 @@ impl<'a> Guard<'a> {
     /// Withholds a forbidden command, and puts a condition before other advice that would do the same.
     fn check_finding(&self, finding: &mut Problem) {
         let is_other = |it: &VoidedGuarantee| it.code != finding.code;
-        let command = self.objection_to(&finding.commands, is_other);
-        let instruction = || finding.instructions.iter().find_map(|kind| self.objection(*kind, &[], is_other));
+        let command = self.objection_to(finding.commands(), is_other);
+        let instruction = || self.objection_to_instructions(&finding.instructions, is_other);
         let Some((kind, voided)) = command.or_else(instruction) else { return };
         // Two problems that forbid the same action must both be fixed, so neither may lose its help.
         let is_obstacle = self.voided.iter().any(|it| !is_other(it) && it.guarantee == voided.guarantee);
         let (verb, code, reason) = (verb(kind), &voided.code, lost_guarantee(voided));
         if command.is_some() && !is_obstacle {
-            finding
-                .notes
-                .retain(|note| commands_in(note, self.cluster.name(), &|_| false).iter().all(|it| it.kind().is_none()));
+            let acts = |line: &&CommandLine| line.commands().any(|command| command.action().is_some());
+            let withheld = Vec::from_iter(finding.command_lines.iter().filter(acts));
+            finding.notes.retain(|note| !withheld.iter().any(|line| note.contains(&line[..])));
             finding.help = Some(format!("do not {verb} yet, because {reason}; fix {code} first"));
         } else if let Some(help) = &mut finding.help {
             *help = format!("before you {verb}, fix {code}, or {reason}; {help}");
@@ -49,12 +49,21 @@ impl<'a> Guard<'a> {
     }
 
     /// The first of the commands that a voided guarantee forbids. Only the guarantees for which `counts` holds are looked at.
-    pub fn objection_to(
+    pub fn objection_to<'c>(
         &self,
-        commands: &[Command],
+        mut commands: impl Iterator<Item = &'c Command>,
         counts: impl Fn(&VoidedGuarantee) -> bool,
     ) -> Option<(ActionKind, &VoidedGuarantee)> {
-        commands.iter().find_map(|command| self.objection(command.kind()?, &command.members, &counts))
+        commands.find_map(|command| self.objection(command.action()?, &command.members, &counts))
+    }
+
+    /// The first action that is asked for in words, and that a voided guarantee forbids.
+    pub fn objection_to_instructions(
+        &self,
+        instructions: &[ActionKind],
+        counts: impl Fn(&VoidedGuarantee) -> bool,
+    ) -> Option<(ActionKind, &VoidedGuarantee)> {
+        instructions.iter().find_map(|kind| self.objection(*kind, &[], &counts))
     }
 
     /// Without members, any member can be concerned.
@@ -97,6 +106,7 @@ pub fn verb(kind: ActionKind) -> &'static str {
         ActionKind::Restart => "restart",
         ActionKind::Stop => "stop it",
         ActionKind::Switchover => "switch over",
+        ActionKind::Failover => "fail over",
         ActionKind::Reinit => "reinitialize",
     }
 }

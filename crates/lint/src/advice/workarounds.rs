@@ -3,8 +3,10 @@
 use patrolint_answer::prediction::workarounds;
 use patrolint_decision::prediction::KnownBug;
 use patrolint_decision::prediction::ways::workarounds_in;
+use patrolint_model::action::Advice;
 use patrolint_model::command::CommandTarget;
 
+use crate::advice::commands::marked_command;
 use crate::facts::Scene;
 use crate::pages::registry::Rule;
 
@@ -18,5 +20,11 @@ pub fn exist_for(rule: &Rule) -> bool {
 pub(crate) fn help(rule: &Rule, scene: &Scene<'_>) -> String {
     let Some(world) = scene.world().filter(|_| exist_for(rule)) else { return String::new() };
     // The options that reach the cluster are added later, to all commands of a finding.
-    workarounds::help(&workarounds_in(world), &CommandTarget::of_scope(&world.scope, None))
+    let target = CommandTarget::of_scope(&world.scope, None);
+    let line = |(number, workaround)| {
+        let Advice { text, run, .. } = workarounds::advice(&workaround, &target);
+        let command = run.map(|line| format!(" Run: {}", marked_command(&line))).unwrap_or_default();
+        format!("{number}. {text}{command}")
+    };
+    (1_usize..).zip(workarounds_in(world)).map(line).collect::<Vec<_>>().join("\n")
 }

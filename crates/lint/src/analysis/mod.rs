@@ -242,8 +242,8 @@ impl Selector {
 
 /// A loaded input, with what its answers share. `patrolint::Analysis` is its public face, and documents the errors.
 pub struct Analysis {
-    /// What was put together from the files.
-    pub snapshot: Snapshot,
+    /// What was put together from the files. It never changes, so the fields below that are derived from it cannot go stale.
+    snapshot: Snapshot,
     /// The facts that the user has given, which outrank those of the files.
     pub given: Given,
     /// The rules, once one is needed.
@@ -260,6 +260,30 @@ pub struct Analysis {
     voided: OnceLock<Vec<VoidedGuarantee>>,
     /// The only cluster with those guarantees, if there are any.
     judged_cluster: OnceLock<ClusterSnapshot>,
+}
+
+/// What a snapshot is judged by.
+#[derive(Clone)]
+pub struct Criteria {
+    /// See [`Analysis::given`].
+    pub given: Given,
+    /// The rules.
+    pub registry: Arc<Registry>,
+    settings: Settings,
+    accepted: Vec<String>,
+}
+
+impl Criteria {
+    /// The findings in a snapshot that is still being loaded.
+    pub fn check<'a>(&'a self, snapshot: &'a Snapshot) -> check::Report<'a> {
+        check::judged(snapshot, &self.registry, self.given, &self.settings)
+    }
+
+    /// The analysis of a snapshot that is complete.
+    pub fn analyse(self, snapshot: Snapshot) -> Analysis {
+        let Self { given, registry, settings, accepted } = self;
+        Analysis::new(snapshot, given).with_rules(registry).with_settings(settings).accepting(accepted)
+    }
 }
 
 impl Analysis {
@@ -282,6 +306,13 @@ impl Analysis {
             voided: OnceLock::new(),
             judged_cluster: OnceLock::new(),
         }
+    }
+
+    /// Ends this analysis, so that a last stage of loading can add to its snapshot.
+    pub fn into_parts(self) -> (Snapshot, Criteria) {
+        let registry = Arc::clone(self.shared_registry());
+        let Self { snapshot, given, settings, accepted, .. } = self;
+        (snapshot, Criteria { given, registry, settings, accepted })
     }
 
     /// Judges by these rules.
@@ -439,6 +470,10 @@ impl Analysis {
 
     /// The rules by which it judges.
     pub fn registry(&self) -> &Registry {
+        self.shared_registry()
+    }
+
+    fn shared_registry(&self) -> &Arc<Registry> {
         static BUILT_IN: LazyLock<Arc<Registry>> = LazyLock::new(|| Registry::builtin().into());
         self.registry.get_or_init(|| Arc::clone(&BUILT_IN))
     }

@@ -81,13 +81,8 @@ pub fn parts(mut help: &str, columns: usize) -> Vec<HelpPart<'_>> {
     parts
 }
 
-/// Whether the first line of a help is a command, and nothing else.
-pub fn is_one_command(help: &str) -> bool {
-    help.lines().next().is_some_and(|line| first_command(line) == Some(0..line.len()))
-}
-
 /// The first command that is meant to be run. One of two words, or in parentheses, stays in its sentence.
-pub(super) fn first_command(text: &str) -> Option<Range<usize>> {
+fn first_command(text: &str) -> Option<Range<usize>> {
     let words = shell_words(text);
     let mut depth = 0_usize;
     for (index, (start, word)) in words.iter().enumerate() {

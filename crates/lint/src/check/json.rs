@@ -117,7 +117,7 @@ pub struct FindingObject<'a> {
     caused_by: Option<&'a str>,
     /// The releases in use that have this known bug, when nothing in the input shows the event at which it bites; text reports put such
     /// notes into one summary.
-    latent_in: Option<&'a str>,
+    latent_in: Option<String>,
 }
 
 #[derive(Serialize)]
@@ -174,7 +174,7 @@ struct UnknownObject<'a> {
     code: &'a str,
     slug: &'a str,
     /// The facts that are missing, in words.
-    missing: &'a [String],
+    missing: Vec<String>,
 }
 
 #[derive(Serialize)]
@@ -283,30 +283,15 @@ pub fn document<'a>(report: &'a Report<'_>) -> CheckDocument<'a> {
         unknown: report
             .unknown
             .iter()
-            .map(|rule| UnknownObject { code: &rule.code, slug: &rule.slug, missing: &rule.missing })
+            .map(|rule| UnknownObject {
+                code: &rule.code,
+                slug: &rule.slug,
+                missing: rule.missing.iter().map(ToString::to_string).collect(),
+            })
             .collect(),
         suppressed: report.suppressed.iter().map(|suppressed| suppressed_object(report, suppressed)).collect(),
         inputs: inputs_object(report),
     }
-}
-
-impl CheckDocument<'_> {
-    /// Version 1 lists the findings by place, and those without one first.
-    pub fn downgrade(&mut self) {
-        self.schema_version = 1;
-        for finding in self.findings.iter_mut().chain(self.suppressed.iter_mut().map(|it| &mut it.finding)) {
-            finding.severity = severity_in_version_1(finding.severity);
-        }
-        self.findings.sort_by_key(|finding| {
-            let place = finding.labels.first().map(|it| (it.file.or(it.dcs_key).or(it.rest), it.line, it.column));
-            (place, finding.code)
-        });
-    }
-}
-
-/// Version 1 of the schemas calls the lowest severity `info`.
-pub fn severity_in_version_1(name: &'static str) -> &'static str {
-    if name == "note" { "info" } else { name }
 }
 
 fn suppressed_object<'a>(report: &'a Report<'_>, suppressed: &'a Suppressed) -> SuppressedObject<'a> {
@@ -332,7 +317,10 @@ pub fn finding_object<'a>(report: &'a Report<'_>, finding: &'a Problem) -> Findi
         fix: finding.fix.as_ref().and_then(|fix| fix_object(report, fix)),
         labels: finding.labels.iter().map(|label| label_object(report, label)).collect(),
         caused_by: finding.caused_by.as_ref().map(|cause| cause.code.as_str()),
-        latent_in: finding.latent_in.as_deref(),
+        latent_in: finding
+            .latent_in
+            .as_ref()
+            .map(|releases| Vec::from_iter(releases.iter().map(ToString::to_string)).join(" and ")),
     }
 }
 

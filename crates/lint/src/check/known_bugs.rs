@@ -45,7 +45,7 @@ impl<'a> KnownBugs<'a> {
                 shown.extend(page.affects.as_ref().filter(|_| is_one_cluster));
                 continue;
             };
-            for release in releases.split(" and ").filter_map(|release| release.parse::<PatroniVersion>().ok()) {
+            for release in releases.iter().copied() {
                 let summary = summaries.entry((!is_one_cluster).then_some(release)).or_default();
                 summary.releases.insert(release);
                 summary.latent.insert(&page.code, page);

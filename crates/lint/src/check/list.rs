@@ -52,7 +52,8 @@ pub(crate) struct Entry<'a> {
 pub(crate) fn entries<'a>(report: &'a Report<'_>) -> Vec<Entry<'a>> {
     // The gaps of files come first, in the order of the problems.
     let file = |index: usize| report.snapshot.problems.get(index).map(|problem| file_name(&problem.name));
-    let problems = report.coverage().gaps.into_iter().enumerate().map(|(index, gap)| Entry {
+    let gaps = report.coverage().gaps().to_vec();
+    let problems = gaps.into_iter().enumerate().map(|(index, gap)| Entry {
         code: "input",
         slug: "not-understood",
         severity: Severity::Error.name(),

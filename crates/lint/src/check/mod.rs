@@ -32,11 +32,11 @@ use patrolint_model::syntax::tree::Span;
 use patrolint_model::unknown::{About, Unknown, UnknownKind};
 
 use crate::check::merging::MergedFindings;
+use crate::facts::missing::{MissingFact, MissingKind};
 use crate::findings::omission::OmittedFinding;
 use crate::findings::order::order;
 use crate::findings::suppression::Suppressed;
 use crate::findings::{Input, Judgement, Outcome, Verdict, check_each};
-use crate::functions::is_beyond_a_bound;
 use crate::pages::registry::{Registry, Rule};
 use crate::settings::Settings;
 
@@ -79,8 +79,8 @@ pub struct UnknownRule {
     pub code: String,
     /// The rule's name.
     pub(crate) slug: String,
-    /// The facts that are missing, in words.
-    pub(crate) missing: Vec<String>,
+    /// The facts that are missing.
+    pub(crate) missing: Vec<MissingFact>,
 }
 
 /// Judges the input by every rule.
@@ -129,7 +129,7 @@ impl<'a> Report<'a> {
             voided: Vec::new(),
         };
         for of_rule in judgements.chunk_by_mut(|(one, ..), (two, ..)| one == two) {
-            let (mut is_checked, mut unknown) = (false, None::<Vec<String>>);
+            let (mut is_checked, mut unknown) = (false, None::<Vec<MissingFact>>);
             for (.., outcome) in &mut *of_rule {
                 is_checked |= matches!(outcome, Outcome::Checked(_));
                 match outcome {
@@ -142,7 +142,7 @@ impl<'a> Report<'a> {
                 }
             }
             if let (Some(mut missing), [(code, slug, _), ..]) = (unknown, of_rule) {
-                missing.sort_unstable();
+                missing.sort_unstable_by(MissingFact::by_text);
                 missing.dedup();
                 report.unknown.push(UnknownRule { code: code.clone().into(), slug: slug.clone().into(), missing });
             } else if is_checked {
@@ -184,9 +184,9 @@ impl<'a> Report<'a> {
     pub fn coverage_on(&self, premises: &[Premise]) -> Coverage {
         let mut coverage = Coverage::of(self.snapshot, premises);
         for rule in &self.unknown {
-            let stopped = rule.missing.iter().filter(|missing| is_beyond_a_bound(missing));
+            let stopped = rule.missing.iter().filter(|missing| missing.kind == MissingKind::BeyondLimit);
             let gap = |missing| Unknown::new(&rule.code, UnknownKind::LimitReached, format!("there are {missing}"));
-            coverage.gaps.extend(stopped.map(gap));
+            coverage.add_gaps(stopped.map(gap));
         }
         coverage.add_gaps(self.snapshot.clusters.iter().flat_map(|cluster| cluster.unjudged_responses()));
         coverage
@@ -244,7 +244,7 @@ mod tests {
     #[test]
     fn counts_each_rule_once() {
         let outcome = |code: &'static str, outcome| (code.into(), "slug".into(), outcome);
-        let unknown = |fact: &str| Outcome::Unknown { missing: vec![fact.to_owned()] };
+        let unknown = |fact: &str| Outcome::Unknown { missing: vec![MissingFact::other(fact)] };
         let snapshot = Snapshot::default();
         let report = Report::new(
             &snapshot,
@@ -259,7 +259,7 @@ mod tests {
             Vec::new(),
         );
         assert_eq!((report.checked, report.not_applicable), (1, 1));
-        let missing = vec!["no REST answer of pg3".to_owned()];
+        let missing = vec![MissingFact::other("no REST answer of pg3")];
         assert_eq!(report.unknown, [UnknownRule { code: "PTL2".to_owned(), slug: "slug".to_owned(), missing }]);
         assert!(!report.is_unjudged());
         let nothing = Report::new(&snapshot, vec![outcome("PTL2", unknown("no DCS snapshot of demo"))], Vec::new());

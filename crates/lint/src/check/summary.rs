@@ -10,12 +10,11 @@ use patrolint_evidence::snapshot::{Dcs, LocalConfiguration, ReadFrom, RestAnswer
 use patrolint_formats::forms::content::ViewKind;
 use patrolint_model::severity::Severity;
 use patrolint_model::source_map::SourceId;
-use patrolint_model::syntax::shell::quoted;
 
 use crate::check::Report;
 use crate::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
 use crate::check::list::is_file;
-use crate::facts::how_to_fetch;
+use crate::facts::missing::MissingFact;
 use crate::findings::omission::OmissionReason;
 use crate::findings::suppression::By;
 
@@ -151,7 +150,7 @@ fn skipped_rules(report: &Report<'_>, detail: Detail) -> Vec<String> {
     let skipped = format!("Skipped {}", counted(report.unknown.len(), "rule"));
     let reasons = grouped_by(&report.unknown, |rule| (listed(&folded(&rule.missing)), rule.code.as_str()));
     let missing = report.unknown.iter().flat_map(|rule| &rule.missing);
-    let commands = distinct(missing.filter_map(|missing| how_to_fetch(missing, report.snapshot)));
+    let commands = distinct(missing.filter_map(|missing| missing.how_to_fetch(report.snapshot)));
     let mut lines = Vec::new();
     if detail == Detail::Full || report.is_unchecked() {
         lines.push(format!("{skipped} because input is missing:"));
@@ -164,18 +163,8 @@ fn skipped_rules(report: &Report<'_>, detail: Detail) -> Vec<String> {
     } else {
         lines.push(format!("{skipped} because input is missing; -v lists what they need."));
     }
-    lines.extend(commands.iter().map(|command| format!("  {}", filled_in(command, report))));
+    lines.extend(commands.iter().map(|command| format!("  {command}")));
     lines
-}
-
-/// A command with the cluster's name, or with a comment that explains its placeholder.
-fn filled_in(command: &str, report: &Report<'_>) -> String {
-    match report.snapshot.clusters.as_slice() {
-        _ if command.contains("MEMBER") => format!("{command}  # MEMBER is the address of each member"),
-        _ if !command.contains("SCOPE") => command.replace(", as a", "  # as a"),
-        [only] if !only.scope.is_empty() => command.replace("SCOPE", &quoted(&only.scope)),
-        _ => format!("{command}  # SCOPE is the name of the cluster"),
-    }
 }
 
 /// Of many known bugs, only their number.
@@ -243,14 +232,12 @@ fn inputs(report: &Report<'_>) -> String {
 }
 
 /// Facts that differ only in what they are of, put together; of many, some.
-fn folded(facts: &[String]) -> Vec<String> {
+fn folded(facts: &[MissingFact]) -> Vec<String> {
     let shortened = |items: Vec<&str>| match items.len().checked_sub(MAX_NAMES) {
         None | Some(0) => items.join(", "),
         Some(more) => format!("{} and {more} more", items[..MAX_NAMES].join(", ")),
     };
-    let parts = |fact: &String| {
-        fact.rsplit_once(" of ").map_or((fact.clone(), None), |(what, of)| (what.to_owned(), Some(of.to_owned())))
-    };
+    let parts = |fact: &MissingFact| (fact.what.clone(), fact.of.clone());
     let mut facts: Vec<String> = grouped_by(facts, parts)
         .into_iter()
         .map(|(what, of)| match of.iter().flatten().map(String::as_str).collect::<Vec<_>>() {

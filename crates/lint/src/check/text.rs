@@ -166,8 +166,9 @@ fn write_inputs(report: &Report<'_>, out: &mut Document<'_>) {
     }
     lines.dedup();
     // Configurations are listed by node.
+    let files = report.snapshot.configurations.iter().filter_map(|configuration| configuration.files()).flatten();
     let configurations: HashSet<&str> =
-        lines.iter().filter_map(|line| Some(line.split_once(": configuration")?.0)).collect();
+        files.map(|file| report.snapshot.sources.get(file.source).name.as_str()).collect();
     let origins = report.snapshot.origin_files.iter();
     let origins: HashSet<&str> = origins.map(|source| report.snapshot.sources.get(*source).name.as_str()).collect();
     let is_listed = |name: &str| configurations.contains(name) && !origins.contains(name);
@@ -260,6 +261,7 @@ fn cluster_contents(cluster: &ClusterSnapshot) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::facts::missing::MissingFact;
     use crate::findings::suppression::Suppressed;
     use crate::findings::{Judgement, Outcome};
     use patrolint_answer::document::terminal::Look;
@@ -334,7 +336,7 @@ mod tests {
             ..finding(Severity::Note, "PTL410", "cluster-paused", "automatic failover is off: the cluster is paused")
         };
         let outcome = |code: &str, outcome| (code.to_owned().into(), "slug".to_owned().into(), outcome);
-        let unknown = |fact: &str| Outcome::Unknown { missing: vec![fact.to_owned()] };
+        let unknown = |fact: &str| Outcome::Unknown { missing: vec![MissingFact::other(fact)] };
         vec![
             outcome("PTL107", Outcome::Checked(vec![misplaced("pg1"), misplaced("pg2")])),
             outcome("PTL303", Outcome::Checked(vec![unknown_name])),

@@ -1,11 +1,11 @@
 //! What rules look at: the input put together cluster by cluster, for Rust functions and for Jinja expressions.
 
+pub mod missing;
 pub(crate) mod probes;
 pub(crate) mod proxies;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::fmt;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::sync::{Arc, OnceLock};
 
@@ -26,21 +26,23 @@ use patrolint_evidence::snapshot::{
 };
 use patrolint_evidence::upkeep::replay_backlog_bytes;
 use patrolint_evidence::world::World;
-use patrolint_formats::dcs_server::{DcsServer, is_certificate_refusal};
+use patrolint_formats::dcs_server::DcsServer;
 use patrolint_formats::forms::content::ViewKind;
 use patrolint_model::behaviour::Behaviours;
+use patrolint_model::cluster::PostgresState;
 use patrolint_model::cluster::{Cluster, MemberStatus, Raised, site_in};
 use patrolint_model::config::effective::Effective;
 use patrolint_model::config::global::{DEFAULT_LOOP_WAIT, DEFAULT_RETRY_TIMEOUT, DEFAULT_TTL, GlobalConfig};
 use patrolint_model::config::spot::Spot;
 use patrolint_model::postgresql::server::Server;
 use patrolint_model::postgresql::version::PostgresVersion;
-use patrolint_model::source_map::{SourceId, SourceMap};
+use patrolint_model::source_map::SourceId;
 use patrolint_model::syntax::tree::{Mapping, Node as Tree, Span};
 use patrolint_model::syntax::{python, tree};
 use patrolint_model::version::PatroniVersion;
 
 use crate::expression::{extended, mapping, secret_value};
+use crate::facts::missing::{MissingFact, MissingKind};
 use crate::facts::probes::ProbeFacts;
 use crate::facts::proxies::DeployedProxy;
 use crate::functions::fault::WrongValue;
@@ -74,6 +76,8 @@ pub(crate) struct Scene<'a> {
     pub is_draft: bool,
     /// Whether its cluster was derived from a sketch, and not observed.
     pub(crate) is_derived: bool,
+    /// The resource of the operator that runs the cluster.
+    pub(crate) managed: Option<&'a Managed>,
     /// The clusters of the input by their system identifier, and by whether they are standby clusters.
     relatives: Arc<Relatives<'a>>,
     /// That file of PostgreSQL.
@@ -321,11 +325,6 @@ impl<'a> Outline<'a> {
         Vec::from_iter(sketch::files::of_resource(self.snapshot, cluster, release))
     }
 
-    /// The operator's resource that describes its cluster, with the texts that the resource points into.
-    pub(crate) fn operator(&self) -> Option<(&'a Managed, &'a SourceMap)> {
-        Some((self.cluster?.managed.as_deref()?, &self.snapshot.sources))
-    }
-
     /// The release that the user gave, or that the repository pins for all nodes.
     fn release_of_files(&self) -> Option<PatroniVersion> {
         let first = self.configurations.first();
@@ -337,8 +336,9 @@ impl<'a> Outline<'a> {
 impl<'a> Scene<'a> {
     /// The scene of a cluster that was derived from a sketch. It is a draft, so its findings void no guarantee.
     pub(crate) fn of_derived(outline: &Outline<'a>, cluster: &'a ClusterSnapshot) -> Self {
+        let managed = outline.cluster.and_then(|described| described.managed.as_deref());
         let outline = Outline { cluster: Some(cluster), is_first: false, is_draft: true, ..outline.clone() };
-        Self { is_derived: true, ..Self::of(&outline) }
+        Self { is_derived: true, managed, ..Self::of(&outline) }
     }
 
     /// Gathers the facts that most rules read.
@@ -366,6 +366,7 @@ impl<'a> Scene<'a> {
             is_first,
             is_draft,
             is_derived: false,
+            managed: cluster.and_then(|cluster| cluster.managed.as_deref()),
             relatives,
             access_file,
             base: Value::UNDEFINED,
@@ -648,7 +649,7 @@ impl<'a> Scene<'a> {
         // A log is no dump that could be made anew.
         let reason = dcs.incomplete.as_ref().filter(|_| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)));
         if let Some(reason) = reason {
-            put("dump_lacks", reason.clone().into());
+            put("dump_lacks", reason.to_string().into());
         }
         put("lag_rounding_bytes", dcs.lag_rounding_bytes.into());
         let paused = dcs.settings.get("pause").map(|pause| python::truthy(&pause.value).into());
@@ -772,17 +773,17 @@ impl<'a> Scene<'a> {
             let contradicted = node.release.contradicted().next();
             put("contradicted_version", contradicted.map(|lost| lost.value.to_string().into()));
             put("answered_by", node.rest.and_then(RestAnswer::answered_by).map(Value::from));
-            put("role", Some(member.role.clone().unwrap_or_default().into()));
+            put("role", Some(member.role.as_ref().map(ToString::to_string).unwrap_or_default().into()));
             // An older leader does not read the sites of the others.
             let site = self.key_json(&key).and_then(|json| site_in(json.get("site")));
             put("site", Some(site.unwrap_or_default().into()));
-            let own = states.get(member.name.as_str()).copied().unwrap_or_default();
-            let state = own.state.or(member.state.as_deref());
-            let state = state.map(|it| if it.len() <= MAX_STATE_BYTES { it } else { "too long to show" });
-            put("state", Some(state.unwrap_or_default().into()));
+            let own = states.get(member.name.as_str()).cloned().unwrap_or_default();
+            let state = own.state.as_ref().or(member.state.as_ref());
+            let name = state.map(ToString::to_string).unwrap_or_default();
+            put("state", Some(if name.len() <= MAX_STATE_BYTES { name.into() } else { "too long to show".into() }));
             // Patroni does not log whether a replica streams.
-            put("replication_state", own.replication_state.or((!is_from_logs).then_some("")).map(Value::from));
-            put("is_running", Some((state == Some("running")).into()));
+            put("replication_state", own.replication_name().or((!is_from_logs).then(String::new)).map(Value::from));
+            put("is_running", Some((state == Some(&PostgresState::Running)).into()));
             put("in_sync", Some(model.sync.matches(&member.name).into()));
             put("timeline", own.timeline.or(member.timeline).map(Value::from));
             put("lsn", member.lsn.map(Value::from));
@@ -794,7 +795,10 @@ impl<'a> Scene<'a> {
             let record = self.records().get(member.name.as_str()).copied().unwrap_or_default();
             put("patroni_runs", record.patroni_runs.known().map(Value::from));
             put("accepts_clients", record.accepts_clients.known().map(Value::from));
-            put("login_error", self.cluster.and_then(|it| it.login_error(&member.name)).map(Value::from));
+            put(
+                "login_error",
+                self.cluster.and_then(|it| it.failed_login(&member.name)).map(|login| login.reason.into()),
+            );
             put("is_down", Some(record.is_down().into()));
             put("has_api_url", Some(member.api_url.is_some().into()));
             if let Ok(tags) = &member.tags {
@@ -814,8 +818,8 @@ impl<'a> Scene<'a> {
                     put("rest", self.rest_json(&member.name).map(value));
                 }
                 // The other members show their certificate, so this says nothing about what they get.
-                Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason) => {}
-                Some(RestAnswer::Unreachable { reason }) => {
+                Some(RestAnswer::Unreachable { wants_withheld_certificate: true, .. }) => {}
+                Some(RestAnswer::Unreachable { reason, .. }) => {
                     put("reachable", Some(false.into()));
                     put("unreachable_because", Some(reason.clone().into()));
                 }
@@ -882,12 +886,17 @@ impl<'a> Subject<'a> {
 
     /// Which of the evidence is missing for a rule that is evaluated on `each`, in words.
     #[inline]
-    pub fn missing(&self, needs: &[Need], each: &[Each]) -> Vec<String> {
+    pub fn missing(&self, needs: &[Need], each: &[Each]) -> Vec<MissingFact> {
         let met = self.met.load(Relaxed);
         if needs.iter().all(|need| met >> *need as u8 & 1 == 1) { Vec::new() } else { self.unmet(needs, each) }
     }
 
-    fn unmet(&self, needs: &[Need], each: &[Each]) -> Vec<String> {
+    /// The name of its member, or the one in its configuration.
+    pub fn node_name(&self) -> Option<&str> {
+        self.member.or_else(|| self.configuration?.node.as_deref())
+    }
+
+    fn unmet(&self, needs: &[Need], each: &[Each]) -> Vec<MissingFact> {
         let lacks = |need: Need| {
             let lacking = (self.met.load(Relaxed) >> need as u8 & 1 == 0).then(|| self.lacks(need))?;
             self.met.fetch_or(u32::from(lacking.is_none()) << need as u8, Relaxed);
@@ -895,7 +904,7 @@ impl<'a> Subject<'a> {
         };
         if each.contains(&Each::Input) && needs.contains(&Need::Configurations) {
             let is_there = !self.scene.snapshot.configurations.is_empty();
-            return if is_there { Vec::new() } else { vec!["no configuration file".to_owned()] };
+            return if is_there { Vec::new() } else { vec![MissingFact::other("no configuration file")] };
         }
         match needs.contains(&Need::Dcs).then(|| lacks(Need::Dcs)).flatten() {
             Some(missing) => vec![missing],
@@ -903,74 +912,75 @@ impl<'a> Subject<'a> {
         }
     }
 
-    fn lacks(&self, need: Need) -> Option<String> {
+    fn lacks(&self, need: Need) -> Option<MissingFact> {
+        use MissingKind::{DcsKeys, DynamicConfiguration, Other, PatroniVersion, RestApi};
         let scene = self.scene;
         let scope = scene.cluster.map_or("the cluster", ClusterSnapshot::name);
-        let names = || match self.member {
-            Some(name) => vec![name],
-            None => scene.member_names(),
-        };
-        let lacking = |lacks: &dyn Fn(&str) -> bool| -> Option<String> {
-            let lacking: Vec<&str> = names().into_iter().filter(|name| lacks(name)).collect();
-            (!lacking.is_empty()).then(|| lacking.join(", "))
-        };
-        let missing = |is_there: bool, what: fmt::Arguments<'_>| (!is_there).then(|| what.to_string());
-        let settled = |key: &str| missing(scene.settles(key), format_args!("no key /{key} of {scope}"));
+        let unless = |is_there: bool, kind, what: &str| (!is_there).then(|| MissingFact::new(kind, what, scope));
+        let unless_settled =
+            |key: &str| (!scene.settles(key)).then(|| MissingFact::new(DcsKeys, format!("no key /{key}"), scope));
         match need {
             Need::Dcs => match &scene.loaded {
-                None => Some(format!("no DCS snapshot of {scope}")),
-                Some(_) if !scene.settles_state() => Some(format!("no leader and member keys of {scope}")),
-                Some(Err(raised)) => Some(format!("Patroni cannot load the keys of {scope} ({raised})")),
+                None => unless(false, DcsKeys, "no DCS snapshot"),
+                Some(_) if !scene.settles_state() => unless(false, DcsKeys, "no leader and member keys"),
+                Some(Err(raised)) => {
+                    Some(MissingFact::new(Other, "Patroni cannot load the keys", format!("{scope} ({raised})")))
+                }
                 Some(Ok(_)) => None,
             },
-            Need::Dynamic => missing(self.dynamic.is_some(), format_args!("no dynamic configuration of {scope}")),
-            Need::Pause => missing(
-                scene.base.get_attr("is_paused").is_ok_and(|it| !it.is_undefined()),
-                format_args!("no dynamic configuration of {scope}"),
-            ),
-            Need::Leader => settled("leader"),
-            Need::AllMembers => {
-                missing(scene.settles("members/"), format_args!("no complete list of the members of {scope}"))
+            Need::Dynamic => unless(self.dynamic.is_some(), DynamicConfiguration, "no dynamic configuration"),
+            Need::Pause => {
+                let is_known = scene.base.get_attr("is_paused").is_ok_and(|it| !it.is_undefined());
+                unless(is_known, DynamicConfiguration, "no dynamic configuration")
             }
+            Need::Leader => unless_settled("leader"),
+            Need::AllMembers => unless(scene.settles("members/"), DcsKeys, "no complete list of the members"),
             Need::Members => {
                 // A table without rows shows that there are none.
                 let dcs = scene.cluster.and_then(|cluster| cluster.dcs.as_ref());
                 let is_listed = dcs.is_some_and(|dcs| dcs.is_list_of_members() && dcs.settles("members/"));
-                missing(is_listed || !scene.releases.is_empty(), format_args!("no member keys of {scope}"))
+                unless(is_listed || !scene.releases.is_empty(), Other, "no member keys")
             }
             Need::Rest => {
-                let refuses = |name: &str| matches!(scene.rest(name), Some(RestAnswer::Unreachable { reason }) if is_certificate_refusal(reason));
+                let refuses = |name: &str| {
+                    matches!(scene.rest(name), Some(RestAnswer::Unreachable { wants_withheld_certificate: true, .. }))
+                };
                 let why = "because patrolint withheld its client certificate; use https with cacert for the DCS";
-                let refused = || lacking(&refuses).map(|names| format!("{names}, {why}"));
-                let names = lacking(&|name| scene.rest(name).is_none()).or_else(refused);
-                names.map(|names| format!("no REST response of {names}"))
+                let refused = || self.members_that(refuses).map(|names| format!("{names}, {why}"));
+                let names = self.members_that(|name| scene.rest(name).is_none()).or_else(refused)?;
+                Some(MissingFact::new(RestApi, "no REST response", names))
             }
             Need::Status => {
-                let known = scene.model().is_some_and(|model| 0 < model.last_lsn);
-                missing(known, format_args!("no WAL position in /status of {scope}"))
+                unless(scene.model().is_some_and(|model| 0 < model.last_lsn), Other, "no WAL position in /status")
             }
             Need::Initialize => {
-                let known = scene.key_text("initialize").is_some_and(|text| !text.is_empty());
-                missing(known, format_args!("no key /initialize of {scope}"))
+                unless(scene.key_text("initialize").is_some_and(|text| !text.is_empty()), DcsKeys, "no key /initialize")
             }
-            Need::Sync => settled("sync"),
-            Need::Failover => settled("failover"),
-            Need::Failsafe => settled("failsafe"),
-            Need::History => settled("history"),
+            Need::Sync => unless_settled("sync"),
+            Need::Failover => unless_settled("failover"),
+            Need::Failsafe => unless_settled("failsafe"),
+            Need::History => unless_settled("history"),
             Need::Patroni => match self.member {
-                Some(name) => {
-                    missing(scene.member_version(name).is_some(), format_args!("no Patroni version of {name}"))
-                }
-                None => missing(scene.patroni.is_some(), format_args!("the Patroni version is not known")),
+                Some(name) => scene
+                    .member_version(name)
+                    .is_none()
+                    .then(|| MissingFact::new(PatroniVersion, "no Patroni version", name)),
+                None => scene.patroni.is_none().then(MissingFact::release),
             },
             Need::Postgres => {
-                lacking(&|name| scene.rest_json(name).is_none_or(|rest| rest.get("server_version").is_none()))
-                    .map(|names| format!("no PostgreSQL version of {names}"))
+                let lacks_version =
+                    |name: &str| scene.rest_json(name).is_none_or(|rest| rest.get("server_version").is_none());
+                Some(MissingFact::new(RestApi, "no PostgreSQL version", self.members_that(lacks_version)?))
             }
-            Need::Configurations => {
-                missing(!scene.configurations.is_empty(), format_args!("no configuration file of {scope}"))
-            }
+            Need::Configurations => unless(!scene.configurations.is_empty(), Other, "no configuration file"),
         }
+    }
+
+    /// The list of its member, or else of all members, for which a condition holds; `None`: there is none.
+    fn members_that(&self, holds: impl Fn(&str) -> bool) -> Option<String> {
+        let mut names = self.member.map_or_else(|| self.scene.member_names(), |name| vec![name]);
+        names.retain(|name| holds(name));
+        (!names.is_empty()).then(|| names.join(", "))
     }
 }
 
@@ -983,42 +993,10 @@ fn postgres(cluster: Option<&ClusterSnapshot>, files: &[&LocalConfiguration], gi
 fn relatives(snapshot: &Snapshot) -> Relatives<'_> {
     let mut all = Relatives::new();
     for (cluster, dcs) in snapshot.clusters.iter().filter_map(|it| Some((it, it.dcs.as_ref()?))) {
-        let config = dcs.keys.get("config").and_then(|key| key.json.as_deref());
-        let Some((identifier, config)) = dcs.keys.get("initialize").zip(config) else { continue };
-        let is_standby = config.get("standby_cluster").is_some_and(|node| python::truthy(&node.value));
-        all.entry((&identifier.value.0, is_standby)).or_default().push((cluster, config));
+        let Some((identifier, config)) = dcs.keys.get("initialize").zip(cluster.written_config()) else { continue };
+        all.entry((&identifier.value.0, cluster.is_standby_cluster())).or_default().push((cluster, config));
     }
     all
-}
-
-/// The command that fetches what [`Subject::missing`] names.
-pub(crate) fn how_to_fetch(missing: &str, snapshot: &Snapshot) -> Option<&'static str> {
-    const COMMANDS: [(&[&str], &str); 5] = [
-        (&["no sql.", "no primary"], "patrolint sql | psql -X, as a superuser on each member"),
-        (&["no dynamic configuration"], "patronictl show-config"),
-        (&["no Patroni version"], "patronictl version SCOPE"),
-        (&["no REST response of", "no PostgreSQL version"], "curl -s http://MEMBER:8008/patroni"),
-        (
-            &["no DCS snapshot", "no key /", "no leader and member keys", "no complete list"],
-            "etcdctl get --prefix /service/ -w json",
-        ),
-    ];
-    COMMANDS
-        .iter()
-        .find(|(starts, _)| starts.iter().any(|start| missing.starts_with(start)))
-        // No program dumps the keys of Raft.
-        .filter(|(_, command)| {
-            !command.starts_with("etcdctl") || !snapshot.clusters.iter().any(|it| it.is_read_through_members)
-        })
-        .map(|(_, command)| match snapshot.clusters.as_slice() {
-            [only]
-                if command.starts_with("etcdctl")
-                    && patrolint_evidence::namespace::of_pods(snapshot, only).is_some() =>
-            {
-                "kubectl get endpoints,configmaps,pods -o json"
-            }
-            _ => *command,
-        })
 }
 
 /// `bootstrap.dcs` of a configuration file.

@@ -112,12 +112,14 @@ fn take_incomparable(findings: &mut Vec<Located>, side: &Snapshot, other: &Snaps
         nodes.map(|node| format!("{NODE}{}", name(snapshot, node))).collect()
     };
     let (unparsed, compared) = (nodes(side, false), nodes(other, true));
+    let parsed = nodes(side, true);
     let is_compared = |(text, _): &(String, Vec<String>)| {
-        !lacks_inputs && if text.starts_with(NODE) { compared.contains(text) } else { other.has_members() }
+        let is_node = parsed.contains(text) || unparsed.contains(text);
+        !lacks_inputs && if is_node { compared.contains(text) } else { other.has_members() }
     };
     let is_comparable = |found: &Located| {
         let is_syntax_error = unparsed.contains(&found.place.0);
-        is_syntax_error || is_compared(&found.place) && found.other_places.iter().all(is_compared)
+        is_syntax_error || (is_compared(&found.place) && found.other_places.iter().all(is_compared))
     };
     findings.extract_if(.., |found| !is_comparable(found)).collect()
 }

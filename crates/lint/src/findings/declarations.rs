@@ -3,8 +3,6 @@
 use minijinja::Value;
 use minijinja::value::ValueKind;
 
-use patrolint_model::action::ActionKind;
-use patrolint_model::command::mentions_restart;
 use patrolint_model::condition::HealthQuestion;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::Problem;
@@ -15,35 +13,26 @@ use crate::expression::extended;
 use crate::facts::Subject;
 use crate::pages::registry::Rule;
 
-/// Adds the facts to the words of a finding, and reads its commands. `values` are those that it was written with, and `names` are its subject.
+/// Adds the facts to the words of a finding. `values` are those that it was written with, and `names` are its subject.
 pub(crate) fn problem(
     rule: &Rule,
     subject: &Subject<'_>,
     values: &Value,
     names: Vec<String>,
-    mut finding: Problem,
+    finding: Problem,
 ) -> Problem {
     let (page, cluster) = (rule.page(), subject.scene.cluster);
-    let member = subject.member.or_else(|| subject.configuration?.node.as_deref()).map(str::to_owned);
-    let (mut commands, is_restart) = (Vec::new(), finding.help.as_deref().is_some_and(mentions_restart));
-    if let Some(cluster) = cluster {
-        let target = cluster.command_target(member.as_deref());
-        for advice in finding.help.iter_mut().chain(&mut finding.notes) {
-            commands.extend(target.complete(advice, &|name| cluster.has_member(name)));
-        }
-    }
-    let is_unparsed = is_restart && commands.iter().all(|it| it.kind() != Some(ActionKind::Restart));
+    let member = subject.node_name().map(str::to_owned);
     let mut problem = Problem {
         cluster: cluster.map(|it| (it.namespace.clone(), it.scope.clone(), it.group)),
         voids: voids(rule, subject, values, &finding, member.clone()),
         member,
         against: page.against.clone(),
         subject: names,
-        is_in_file: subject.member.is_none() && subject.configuration.is_some() || subject.access_file.is_some(),
+        is_in_file: (subject.member.is_none() && subject.configuration.is_some()) || subject.access_file.is_some(),
         is_error: finding.severity == Severity::Error,
         is_transient: page.incident.is_some(),
-        commands,
-        instructions: page.advises.iter().copied().chain(is_unparsed.then_some(ActionKind::Restart)).collect(),
+        instructions: page.advises.clone(),
         traits: page.traits.clone(),
         ..finding
     };

@@ -7,7 +7,6 @@ use patrolint_model::problem::{Label, Problem};
 use patrolint_model::severity::Severity;
 use patrolint_model::traits::Trait;
 
-use crate::advice::operators;
 use crate::facts::{Outline, Scene};
 use crate::findings::Tally;
 use crate::pages::registry::Rule;
@@ -26,9 +25,6 @@ pub(super) fn judge(rules: &[Rule], outline: &Outline<'_>, tally: &mut Tally) {
             .retain(|(index, _)| !rules[*index].page().follows.iter().any(|it| found_in_files.contains(&it.as_ref())));
         for (_, finding) in &mut findings {
             move_to_files(finding, &sketch);
-            if let Some((managed, sources)) = outline.operator() {
-                operators::adapt(finding, managed, sources);
-            }
         }
         tally.checked.extend(checked);
         tally.findings.extend(findings);

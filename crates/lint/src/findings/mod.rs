@@ -33,13 +33,14 @@ use patrolint_model::source_map::SourceId;
 use patrolint_model::syntax::edit::Fix;
 use patrolint_model::syntax::tree::Span;
 
+use crate::advice::commands::AdviceWriter;
 use crate::advice::guard::guard_advice;
 use crate::advice::{operators, workarounds};
 use crate::expression::{Compiled, extended};
+use crate::facts::missing::{MissingFact, MissingKind};
 use crate::facts::{Outline, Scene, Subject, Subjects};
 use crate::findings::meter::Meter;
 use crate::findings::overridden::LocalOverrides;
-use crate::functions;
 use crate::functions::Hit;
 use crate::pages::page::{Affects, Each};
 use crate::pages::registry::{Registry, Rule};
@@ -94,8 +95,8 @@ pub enum Outcome {
     NotApplicable,
     /// It could not be judged, because these facts are missing.
     Unknown {
-        /// What is missing, in words (`no REST answers of pg3`).
-        missing: Vec<String>,
+        /// What is missing.
+        missing: Vec<MissingFact>,
     },
 }
 
@@ -273,7 +274,7 @@ struct Judged<'a> {
     rule: &'a Rule,
     /// Each with the number of the scene that it is about.
     findings: Vec<(usize, Box<Problem>)>,
-    missing: Vec<String>,
+    missing: Vec<MissingFact>,
 }
 
 impl Judged<'_> {
@@ -284,7 +285,7 @@ impl Judged<'_> {
             add(Outcome::Checked(findings.into_iter().map(|(_, finding)| *finding).collect()));
         }
         if !missing.is_empty() {
-            missing.sort_unstable();
+            missing.sort_unstable_by(MissingFact::by_text);
             missing.dedup();
             add(Outcome::Unknown { missing });
         }
@@ -297,7 +298,7 @@ pub struct Tally {
     checked: Vec<u32>,
     /// Findings are large, and these lists are joined and sorted many times.
     pub findings: Vec<(usize, Box<Problem>)>,
-    missing: Vec<(usize, String)>,
+    missing: Vec<(usize, MissingFact)>,
 }
 
 /// A tally for each scene; hundreds of files are judged on all processors.
@@ -338,7 +339,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
         trace!(target: "patrolint::rules", "{} is skipped: the input does not contain {lacks}", rule.code);
         return;
     }
-    let mut note = |fact: String| {
+    let mut note = |fact: MissingFact| {
         if tally.missing.last().is_none_or(|last| (last.0, &last.1) != (index, &fact)) {
             debug!(target: "patrolint::rules", "{} is skipped: {fact}", rule.code);
             tally.missing.push((index, fact));
@@ -346,7 +347,7 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
     };
     let (mut left_out, mut overrides) = (Vec::new(), LocalOverrides::default());
     // A dynamic configuration by itself lacks all the rest, which other inputs may show.
-    let mut lacks = |fact: String| {
+    let mut lacks = |fact: MissingFact| {
         if !scene.is_draft {
             note(fact);
         }
@@ -355,11 +356,11 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
     for kind in each.iter() {
         if let Some(cluster) = scene.cluster.filter(|_| *kind == Each::Members && !scene.settles_state()) {
             let what = if cluster.dcs.is_none() { "DCS snapshot" } else { "leader and member keys" };
-            lacks(format!("no {what} of {}", cluster.name()));
+            lacks(MissingFact::new(MissingKind::DcsKeys, format!("no {what}"), cluster.name()));
         }
         for subject in subjects.of(*kind, each).iter().filter(|it| *kind != Each::Dynamics || it.dynamic.is_some()) {
             if let Some(name) = unreadable(rule, subject) {
-                lacks(format!("{name} cannot be loaded"));
+                lacks(MissingFact::other(format!("{name} cannot be loaded")));
                 continue;
             }
             if is_spent(meter.as_ref(), &mut left_out) {
@@ -371,10 +372,10 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
                 Ok(Some(found)) if found.is_empty() => is_checked |= left_out.len() == known,
                 Ok(Some(mut found)) => {
                     is_checked = true;
-                    unknown_values::settle(&mut found, rule.page(), subject);
+                    unknown_values::settle(&mut found, rule, subject);
                     overrides.mark(&mut found, subject);
-                    if let Some(managed) = scene.cluster.and_then(|cluster| cluster.managed.as_deref()) {
-                        found.iter_mut().for_each(|it| operators::adapt(it, managed, &scene.snapshot.sources));
+                    if let Some(managed) = scene.managed {
+                        found.iter_mut().for_each(|it| operators::adapt_fix(it, managed, &scene.snapshot.sources));
                     }
                     tally.findings.extend(found.into_iter().map(|finding| (index, Box::new(finding))));
                 }
@@ -389,9 +390,9 @@ fn judge((index, rule): (usize, &Rule), subjects: &Subjects<'_>, tally: &mut Tal
 }
 
 /// Whether a rule has looked at so much that it stops; then that is added to `left_out`.
-fn is_spent(meter: Option<&Meter>, left_out: &mut Vec<String>) -> bool {
+fn is_spent(meter: Option<&Meter>, left_out: &mut Vec<MissingFact>) -> bool {
     let is_spent = meter.is_some_and(Meter::is_spent);
-    left_out.extend(is_spent.then(|| functions::beyond("nodes", "the later ones")));
+    left_out.extend(is_spent.then(|| MissingFact::beyond_limit("nodes", "the later ones")));
     is_spent
 }
 
@@ -412,8 +413,8 @@ fn judge_one(
     rule: &Rule,
     subject: &Subject<'_>,
     meter: Option<&Meter>,
-    left_out: &mut Vec<String>,
-) -> Result<Option<Vec<Problem>>, Vec<String>> {
+    left_out: &mut Vec<MissingFact>,
+) -> Result<Option<Vec<Problem>>, Vec<MissingFact>> {
     let (page, compiled) = (rule.page(), rule.compiled());
     if !page.keys.is_empty() && !page.keys.iter().any(|key| subject.has(key)) {
         trace!(target: "patrolint::rules", "{} is skipped: none of these is set: {}", rule.code, page.keys.join(", "));
@@ -445,8 +446,8 @@ fn find(
     subject: &Subject<'_>,
     values: &Value,
     meter: Option<&Meter>,
-    left_out: &mut Vec<String>,
-) -> Result<Vec<Problem>, Vec<String>> {
+    left_out: &mut Vec<MissingFact>,
+) -> Result<Vec<Problem>, Vec<MissingFact>> {
     let (page, compiled) = (rule.page(), rule.compiled());
     let write = |values: &Value, labels, names| {
         let finding = finding(rule, Some(subject), values, labels);
@@ -473,7 +474,7 @@ fn find(
             let values = extended(&values, [("workarounds", workarounds::help(rule, subject.scene).into())]);
             let mut found = write(&values, labels, Vec::new());
             let is_latent = page.latent && found.severity == Severity::Note;
-            found.latent_in = is_latent.then_some(named);
+            found.latent_in = is_latent.then(|| Vec::from_iter(releases));
             found
         });
         return Ok(found.into_iter().collect());
@@ -519,7 +520,7 @@ fn find(
 }
 
 /// One hit for each item of an expression's value, as `item`, with its number as `index`.
-fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<Vec<Hit>, Vec<String>> {
+fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<Vec<Hit>, Vec<MissingFact>> {
     let items = compiled.value(items, values).map_err(|error| lacking(compiled, &error, items, values))?;
     let items = items.try_iter().map_err(|error| lacking(compiled, &error, "", values))?;
     let hit = |(index, item)| Hit { values: vec![("item", item), ("index", Value::from(index))], ..Hit::default() };
@@ -531,31 +532,31 @@ fn each_item(compiled: &Compiled, items: &page::Text, values: &Value) -> Result<
 /// # Errors
 ///
 /// What is missing: the condition reads a fact that is not there.
-fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<String>> {
+fn holds(compiled: &Compiled, condition: &page::Text, values: &Value) -> Result<bool, Vec<MissingFact>> {
     let value = compiled.value(condition, values).map_err(|error| lacking(compiled, &error, condition, values))?;
     Ok(value.is_true())
 }
 
 /// What an expression lacks that cannot be evaluated.
-fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, values: &Value) -> Vec<String> {
+fn lacking(compiled: &Compiled, error: &minijinja::Error, expression: &str, values: &Value) -> Vec<MissingFact> {
     vec![match error.kind() {
         ErrorKind::UndefinedError => match compiled.absent(expression, values).as_slice() {
-            [] => "a fact that the condition reads".to_owned(),
-            [name] if name == "patroni" => "the Patroni version is not known".to_owned(),
-            names => format!("no {}", names.join(", ")),
+            [] => MissingFact::other("a fact that the condition reads"),
+            [name] if name == "patroni" => MissingFact::release(),
+            names => MissingFact::of_names(names),
         },
         kind => {
             debug!(target: "patrolint::rules", "a condition cannot be evaluated: {kind}");
-            "a setting that is not filled in, or has the wrong type".to_owned()
+            MissingFact::other("a setting that is not filled in, or has the wrong type")
         }
     }]
 }
 
 /// The members whose release is among the affected ones.
-fn affected(rule: &Rule, subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<String>> {
+fn affected(rule: &Rule, subject: &Subject<'_>, affects: &Affects) -> Result<Vec<String>, Vec<MissingFact>> {
     let scene = subject.scene;
     if scene.cluster.is_none() {
-        let version = scene.patroni.ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
+        let version = scene.patroni.ok_or_else(|| vec![MissingFact::release()])?;
         let named = affects.includes(version).then(|| format!("Patroni {}", rule.release_described(version)));
         return Ok(Vec::from_iter(named));
     }
@@ -564,7 +565,8 @@ fn affected(rule: &Rule, subject: &Subject<'_>, affects: &Affects) -> Result<Vec
     for alike in leader.as_ref().map_or(scene.releases(), Option::as_slice).chunk_by(|one, two| one.1 == two.1) {
         let names = alike.iter().map(|(name, _)| *name);
         match alike[0].1 {
-            None => unknown.extend(names.map(|name| format!("no Patroni version of {name}"))),
+            None => unknown
+                .extend(names.map(|name| MissingFact::new(MissingKind::PatroniVersion, "no Patroni version", name))),
             Some(release) if affects.includes(release) => affected.extend(names.map(str::to_owned)),
             Some(_) => {}
         }
@@ -626,6 +628,15 @@ pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value
         };
         fix(&page.fix, true).or_else(|| fix(&page.unsafe_fix, false))
     });
+    let mut advice = AdviceWriter {
+        cluster: subject.and_then(|subject| subject.scene.cluster),
+        member: subject.and_then(Subject::node_name),
+        operator: subject.and_then(|subject| subject.scene.managed).map(|managed| managed.layout),
+        commands: Vec::new(),
+    };
+    let mut write_advice = |template| write(template).filter(|text| !text.is_empty()).map(|text| advice.write(&text));
+    let help = page.help.as_ref().and_then(&mut write_advice);
+    let notes = page.notes.iter().filter_map(write_advice).collect();
     Problem {
         code: page.code.clone().into(),
         slug: page.slug.clone().into(),
@@ -633,8 +644,9 @@ pub(crate) fn finding(rule: &Rule, subject: Option<&Subject<'_>>, values: &Value
         confidence: page.confidence,
         message: write(&page.message).unwrap_or_else(|| page.title.to_string()),
         labels,
-        notes: page.notes.iter().filter_map(write).filter(|note| !note.is_empty()).collect(),
-        help: page.help.as_ref().and_then(write).filter(|help| !help.is_empty()),
+        notes,
+        help,
+        command_lines: advice.commands,
         fix,
         ..Problem::default()
     }

@@ -115,7 +115,8 @@ mod tests {
 
     #[test]
     fn by_severity_then_place() {
-        let latent = Problem { latent_in: Some("2.1.1".to_owned()), ..finding(Severity::Note, "L 0:0") };
+        let latent =
+            Problem { latent_in: Some(vec!["2.1.1".parse().expect("a release")]), ..finding(Severity::Note, "L 0:0") };
         let findings = vec![
             latent,
             finding(Severity::Note, "N 0:4"),

@@ -10,7 +10,7 @@ use patrolint_model::source_map::SourceMap;
 use patrolint_model::syntax::tree::{Entry, Node, Span, Value};
 
 use crate::facts::Subject;
-use crate::pages::page::Page;
+use crate::pages::registry::Rule;
 
 /// So many keys are searched for unknown values.
 const MAX_KEYS: usize = 10_000;
@@ -19,27 +19,32 @@ const MIN_LETTERS: usize = 3;
 const MASK: &str = "***";
 
 /// Removes the findings that depend on an unknown value, and makes the others readable.
-pub(crate) fn settle(findings: &mut Vec<Problem>, page: &Page, subject: &Subject<'_>) {
+pub(crate) fn settle(findings: &mut Vec<Problem>, rule: &Rule, subject: &Subject<'_>) {
     findings.iter_mut().flat_map(texts).for_each(name_hidden_keys);
     let settings = Settings::of(subject);
     if !settings.has_stand_ins {
         return;
     }
-    // Other conditions of `applies` only excuse rare setups, such as a trial on one machine.
-    let mode =
-        page.applies.as_deref().filter(|condition| condition.contains("effective.") || condition.contains("dynamic."));
+    let inputs = inputs_of(rule);
     findings.retain(|finding| {
-        // Help that asks for a setting assumes its value. Help that corrects a spelling does not.
-        let help = finding.help.as_deref().filter(|help| !help.starts_with("did you mean"));
-        let texts = [Some(finding.message.as_str()), help, page.when.as_deref(), mode];
         !quotes_unknown_value(finding, settings.sources)
-            && !texts.into_iter().flatten().any(|text| settings.has_unknown_in(text, finding))
+            && !inputs.iter().any(|expression| settings.has_unknown_in(expression, finding))
     });
     for text in findings.iter_mut().flat_map(texts) {
         for letters in stand_ins(text).into_iter().rev() {
             text.replace_range(letters, "…");
         }
     }
+}
+
+/// The expressions and routes of a page that read settings. Its sentences are none of them, whichever settings they name.
+fn inputs_of(rule: &Rule) -> Vec<String> {
+    let page = rule.page();
+    // Other conditions of `applies` only excuse rare setups, such as a trial on one machine.
+    let mode = page.applies.iter().filter(|it| it.contains("effective.") || it.contains("dynamic."));
+    let conditions = page.when.iter().chain(mode).map(ToString::to_string);
+    // A message that prints a setting would print the default in place of an unknown value.
+    conditions.chain(rule.compiled().names_in_template(&page.message)).collect()
 }
 
 fn texts(finding: &mut Problem) -> impl Iterator<Item = &mut String> {
@@ -130,9 +135,9 @@ impl<'a> Settings<'a> {
         }
     }
 
-    /// Whether a sentence or a condition names a setting whose value is unknown.
-    fn has_unknown_in(&self, text: &str, finding: &Problem) -> bool {
-        let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '_' | '.'));
+    /// Whether an expression names a setting whose value is unknown.
+    fn has_unknown_in(&self, expression: &str, finding: &Problem) -> bool {
+        let words = expression.split(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '_' | '.'));
         words.filter_map(setting_named).any(|named| {
             let mut meant = self.unknown.iter().filter(|(path, _)| path.ends_with(&named)).peekable();
             // A finding about the key itself, such as that it is misspelt, holds for every value.
@@ -152,7 +157,7 @@ impl<'a> Settings<'a> {
     }
 }
 
-/// The end of the path that a word names. Plain words, such as `name` and `listen`, also occur in sentences and name none.
+/// The end of the path that a word names. Plain words, such as `name` and `listen`, are also names of other facts.
 fn setting_named(word: &str) -> Option<Vec<&str>> {
     const ROOTS: [&str; 4] = ["configuration.document.", "dynamic.", "effective.", "requested."];
     let word = word.trim_matches('.');

@@ -6,9 +6,10 @@ use patrolint_model::syntax::tree::Node;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 
 /// A node's databases, unless more nodes agree with it than differ from it.
-pub(crate) fn different_citus_databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn different_citus_databases(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|file| file.document.as_ref());
     let Some((key, setting, own)) = document.and_then(databases) else { return Ok(Vec::new()) };
     let all = subject.scene.documents().filter_map(databases).map(|(_, _, names)| names);

@@ -7,6 +7,7 @@ use patrolint_model::syntax::tree::Node;
 use crate::facts::Subject;
 use crate::findings::place;
 use crate::functions::Hit;
+use crate::functions::Hits;
 
 /// The section, its key with the servers, and the default port.
 const LISTS: [(&str, &str, &str); 4] = [
@@ -17,7 +18,7 @@ const LISTS: [(&str, &str, &str); 4] = [
 ];
 
 /// The first `endpoint` that a `setting` lists again, with the number of `distinct` servers.
-pub(crate) fn repeated_endpoints(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn repeated_endpoints(subject: &Subject<'_>) -> Hits {
     let Some(document) = subject.configuration.and_then(|file| file.document.as_ref()) else { return Ok(Vec::new()) };
     let hits = LISTS.into_iter().filter_map(|(section, key, port)| {
         let list = document.at(&[section, key])?;

@@ -3,21 +3,21 @@
 use patrolint_formats::dcs_server::DcsServer;
 
 use crate::facts::Subject;
+use crate::facts::missing::MissingFact;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// etcd's quota unless `--quota-backend-bytes` is set.
 const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;
 
 /// One hit with `voters`, the number of servers that have a vote.
-pub(crate) fn dcs_voters(subject: &Subject<'_>) -> Found {
+pub(crate) fn dcs_voters(subject: &Subject<'_>) -> Hits {
     Ok(vec![Hit::default().with("voters", voters(servers(subject)).count())])
 }
 
 /// One hit for the page's condition, with `voters`, `failed_voters` and `is_majority_lost`. A server whose health is unknown
 /// is reported as not checked, beside any finding about the others.
-pub(crate) fn dcs_server_health(subject: &Subject<'_>) -> Found {
+pub(crate) fn dcs_server_health(subject: &Subject<'_>) -> Hits {
     let servers = servers(subject);
     let (all, failed) = (voters(servers).count(), voters(servers).filter(|server| server.error.is_some()).count());
     // If only proxies are known, the DCS is out of reach once all of them have failed.
@@ -27,7 +27,7 @@ pub(crate) fn dcs_server_health(subject: &Subject<'_>) -> Found {
 }
 
 /// The `database_bytes` and `quota_bytes` of the server that is closest to its quota.
-pub(crate) fn fullest_dcs_database(subject: &Subject<'_>) -> Found {
+pub(crate) fn fullest_dcs_database(subject: &Subject<'_>) -> Hits {
     let servers = servers(subject);
     let sizes = servers.iter().filter_map(|server| Some((server.database_bytes?, server.quota_bytes)));
     let share = |(bytes, quota): &(u64, Option<u64>)| *bytes as f64 / quota.unwrap_or(DEFAULT_QUOTA_BYTES) as f64;
@@ -56,5 +56,5 @@ fn not_checked(servers: &[DcsServer]) -> Vec<Hit> {
         let endpoints: Vec<&str> = same.iter().map(|(_, endpoint)| *endpoint).collect();
         format!("no status of the DCS server at {}: {}", endpoints.join(", "), same[0].0)
     });
-    lines.map(|missing| Hit { left_out: Some(missing), ..Hit::default() }).collect()
+    lines.map(|missing| Hit { left_out: Some(MissingFact::other(missing)), ..Hit::default() }).collect()
 }

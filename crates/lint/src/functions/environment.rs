@@ -13,9 +13,8 @@ use patrolint_model::syntax::tree::{Node, Span, Style};
 use patrolint_model::version::PatroniVersion;
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::{Hit, UNFORGIVING_RELEASE, safety, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// What the name of a variable stands for.
 enum Meaning {
@@ -30,7 +29,7 @@ enum Meaning {
 }
 
 /// Variables with Patroni's prefix that no release reads, with the name or the setting that is probably meant.
-pub(crate) fn unknown_variables(subject: &Subject<'_>) -> Found {
+pub(crate) fn unknown_variables(subject: &Subject<'_>) -> Hits {
     if subject.configuration.is_none() {
         return Ok(misspelt_variables(subject));
     }
@@ -99,7 +98,7 @@ pub(super) fn is_set_in_a_container(subject: &Subject<'_>, variable: &str) -> bo
 }
 
 /// Variables of Patroni that have no effect.
-pub(crate) fn variables_without_effect(subject: &Subject<'_>) -> Found {
+pub(crate) fn variables_without_effect(subject: &Subject<'_>) -> Hits {
     let Some(node) = node(subject).filter(is_whole) else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     let hit = |span: Span, name: &str, reason: String| Hit::at(span, "").with("name", name).with("reason", reason);
@@ -141,7 +140,7 @@ pub(crate) fn variables_without_effect(subject: &Subject<'_>) -> Found {
 /// Credentials of etcd that do not count, since no other variable is about etcd.
 ///
 /// Source: patroni/config.py, `Config._build_environment_configuration`, 2.0.0 to 4.1.5.
-pub(crate) fn lonely_credentials(subject: &Subject<'_>) -> Found {
+pub(crate) fn lonely_credentials(subject: &Subject<'_>) -> Hits {
     let Some(mut node) = node(subject) else { return Ok(Vec::new()) };
     if !node.is_version_told && subject.release().is_none() {
         node.version = UNFORGIVING_RELEASE;
@@ -160,7 +159,7 @@ pub(crate) fn lonely_credentials(subject: &Subject<'_>) -> Found {
 }
 
 /// Variables whose text is no value of their setting.
-pub(crate) fn unparsable_variables(subject: &Subject<'_>) -> Found {
+pub(crate) fn unparsable_variables(subject: &Subject<'_>) -> Hits {
     let Some(node) = node(subject) else { return Ok(Vec::new()) };
     let unparsable = unused(&node).into_iter().filter(|(_, _, unused)| {
         // An empty variable counts as none.
@@ -177,7 +176,7 @@ pub(crate) fn unparsable_variables(subject: &Subject<'_>) -> Found {
 }
 
 /// Empty variables of settings that a file holds: they do not clear them.
-pub(crate) fn empty_variables(subject: &Subject<'_>) -> Found {
+pub(crate) fn empty_variables(subject: &Subject<'_>) -> Hits {
     let (Some(node), Some(document)) = (node(subject), subject.configuration.and_then(|file| file.document.as_ref()))
     else {
         return Ok(Vec::new());

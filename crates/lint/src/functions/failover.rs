@@ -26,17 +26,17 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Node, Value};
 use patrolint_model::truth::Truth;
 
+use crate::facts::missing::MissingFact;
 use crate::facts::{Scene, Subject};
 use crate::findings::place;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// `loop_wait` where no input holds the dynamic configuration.
 const DEFAULT_LOOP_WAIT_SECONDS: i128 = 10;
 
 /// Whether another member has the same name but for upper and lower case.
-pub(crate) fn name_in_other_case(subject: &Subject<'_>) -> Found {
+pub(crate) fn name_in_other_case(subject: &Subject<'_>) -> Hits {
     let Some(name) = subject.member else { return Ok(Vec::new()) };
     let namesakes = subject.scene.namesakes.get_or_init(|| {
         let mut counts = HashMap::new();
@@ -49,7 +49,7 @@ pub(crate) fn name_in_other_case(subject: &Subject<'_>) -> Found {
 
 /// No member would take the leader key if the leader failed now; returns each member's reasons, and whether the quorum is
 /// the only one.
-pub(crate) fn failover_chance(subject: &Subject<'_>) -> Found {
+pub(crate) fn failover_chance(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let (Some(cluster), Some(leader)) = (scene.cluster, scene.leader()) else { return Ok(Vec::new()) };
     let replicas: Vec<&str> = scene.member_names().into_iter().filter(|name| *name != leader).collect();
@@ -67,7 +67,7 @@ pub(crate) fn failover_chance(subject: &Subject<'_>) -> Found {
         _ => false,
     };
     if !undecided.iter().all(|dependency| may_recover(&dependency.missing.fact)) {
-        return Err(undecided.iter().map(|dependency| missing(&dependency.missing)).collect());
+        return Err(undecided.iter().map(|dependency| MissingFact::other(missing(&dependency.missing))).collect());
     }
     if !evaluation.winners.is_empty() {
         return Ok(Vec::new());
@@ -76,7 +76,7 @@ pub(crate) fn failover_chance(subject: &Subject<'_>) -> Found {
     if !late.iter().all(|name| is_far_behind(world, name)) {
         let (namespace, target) = (cluster.namespace.clone(), world.target.clone());
         let fact = Fact::Received { standbys: late, leader: leader.to_owned() };
-        return Err([missing(&Missing { namespace, target, fact })].into_iter().collect());
+        return Err(vec![MissingFact::other(missing(&Missing { namespace, target, fact }))]);
     }
     let quorum = scene.model().map_or(0, |model| model.sync.quorum);
     let lacks_votes = 0 < quorum && !evaluate(&without_quorum(world.clone()), &question).winners.is_empty();
@@ -114,7 +114,7 @@ fn has_failed(scene: &Scene<'_>, name: &str) -> bool {
 
 /// Members whose HA loops end in an exception, now or once there is no leader. Circles are the subject of
 /// `replication_circles`.
-pub(crate) fn failing_loops(subject: &Subject<'_>) -> Found {
+pub(crate) fn failing_loops(subject: &Subject<'_>) -> Hits {
     let Some(led) = subject.scene.world() else { return Ok(Vec::new()) };
     let mut unlocked = led.clone();
     unlocked.suppose_leader_expired();
@@ -148,7 +148,7 @@ pub(crate) fn failing_loops(subject: &Subject<'_>) -> Found {
 }
 
 /// Members whose REST address leads others back to themselves.
-pub(crate) fn echoing_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn echoing_addresses(subject: &Subject<'_>) -> Hits {
     let Some(world) = subject.scene.world() else { return Ok(Vec::new()) };
     let answers = world.read_by_leader().answers();
     let echoing = world.nodes.keys().filter(|name| answers.echoing_port(name).is_some());
@@ -160,7 +160,7 @@ pub(crate) fn echoing_addresses(subject: &Subject<'_>) -> Found {
 }
 
 /// A member whose name Patroni writes to `synchronous_standby_names` in a form that it cannot read back.
-pub(crate) fn unreadable_standby_name(subject: &Subject<'_>) -> Found {
+pub(crate) fn unreadable_standby_name(subject: &Subject<'_>) -> Hits {
     let Some(name) = subject.member else { return Ok(Vec::new()) };
     let behaviours = Behaviours::of(subject.scene.version());
     let written = value_of(behaviours, FIRST_WITH_QUORUM_COMMIT, false, &[name.to_owned()], None).unwrap_or_default();
@@ -182,7 +182,7 @@ fn reasons(evaluation: &Evaluation) -> Vec<String> {
 }
 
 /// More than one member reports that it is a primary.
-pub(crate) fn multiple_primaries(subject: &Subject<'_>) -> Found {
+pub(crate) fn multiple_primaries(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let (mut hit, mut primaries) = (Hit::default(), Vec::new());
     for (name, _) in scene.records().iter().filter(|(_, record)| record.is_primary == Truth::Yes) {
@@ -194,7 +194,7 @@ pub(crate) fn multiple_primaries(subject: &Subject<'_>) -> Found {
 }
 
 /// The members that report failsafe mode.
-pub(crate) fn failsafe_members(subject: &Subject<'_>) -> Found {
+pub(crate) fn failsafe_members(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let mut hit = Hit::default();
     let mut names = Vec::new();
@@ -215,7 +215,7 @@ pub(crate) fn failsafe_members(subject: &Subject<'_>) -> Found {
 }
 
 /// The request in `/failover`, as Patroni reads it.
-pub(crate) fn pending_switchover(subject: &Subject<'_>) -> Found {
+pub(crate) fn pending_switchover(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let Some(text) = scene.key_text("failover") else { return Ok(Vec::new()) };
     let request = match FailoverKey::load(text, scene.key_json("failover"), Behaviours::of(scene.version())) {
@@ -249,7 +249,7 @@ pub(crate) fn pending_switchover(subject: &Subject<'_>) -> Found {
 }
 
 /// `/config` that Patroni takes for an empty one.
-pub(crate) fn config_key_shape(subject: &Subject<'_>) -> Found {
+pub(crate) fn config_key_shape(subject: &Subject<'_>) -> Hits {
     let Some(text) = subject.scene.key_text("config") else { return Ok(Vec::new()) };
     let kind = match subject.scene.key_json("config").map(|node| &node.value) {
         Some(Value::Mapping(_)) => return Ok(Vec::new()),
@@ -263,7 +263,7 @@ pub(crate) fn config_key_shape(subject: &Subject<'_>) -> Found {
 
 /// The voters that may lack commits of a former quorum: `name`. A member key is up to one loop older than `/status`, so its position counts
 /// only if the member is not known to stream.
-pub(crate) fn voters_behind(subject: &Subject<'_>) -> Found {
+pub(crate) fn voters_behind(subject: &Subject<'_>) -> Hits {
     let Some(situation) = subject.scene.world().and_then(|world| Situation::of(world).ok()) else {
         return Ok(Vec::new());
     };
@@ -277,7 +277,7 @@ pub(crate) fn voters_behind(subject: &Subject<'_>) -> Found {
 }
 
 /// The leader raises in each loop instead of adapting the quorum: `exception` is the class.
-pub(crate) fn stuck_quorum(subject: &Subject<'_>) -> Found {
+pub(crate) fn stuck_quorum(subject: &Subject<'_>) -> Hits {
     let situation = subject.scene.world().and_then(|world| Situation::of(world).ok());
     let resolves = |situation: &Situation<'_>| matches!(situation.current_state(), Some(Ok(_)));
     Ok(match situation.filter(resolves).and_then(|it| Outlook::of(&it, &commit_quorum(&it)).stuck) {
@@ -289,7 +289,7 @@ pub(crate) fn stuck_quorum(subject: &Subject<'_>) -> Found {
 /// `/sync` that Patroni cannot read as it was meant.
 ///
 /// Source: patroni/dcs/__init__.py, `SyncState.from_node`, 4.1.5.
-pub(crate) fn sync_key_shape(subject: &Subject<'_>) -> Found {
+pub(crate) fn sync_key_shape(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let Some(text) = scene.key_text("sync") else { return Ok(Vec::new()) };
     let hit = |path: &[&str], problem: String, fails: bool| {

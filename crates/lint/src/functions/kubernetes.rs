@@ -4,9 +4,10 @@ use patrolint_repositories::daemons::pod::PodFact;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 
 /// Each fact about the pod of a node; `fact` names its kind.
-pub(crate) fn pod_facts(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn pod_facts(subject: &Subject<'_>) -> Hits {
     let hits = subject.configuration.into_iter().flat_map(|file| &file.pod).map(|(span, fact)| {
         let hit = |kind: &str| Hit::at(*span, "").with("fact", kind);
         match fact.clone() {

@@ -34,6 +34,7 @@ use patrolint_model::syntax::tree::{Node, Span};
 use patrolint_model::syntax::{python, tree};
 use patrolint_model::version::PatroniVersion;
 
+use crate::facts::missing::MissingFact;
 use crate::facts::{Subject, bootstrap};
 
 /// Something that a function found: the places, and names for the page's templates.
@@ -46,11 +47,14 @@ pub(crate) struct Hit {
     /// What removes it, where that is more than the page's own fix can write.
     pub fix: Option<Fix>,
     /// In the place of all that: the search has stopped at a bound, and this is what it has left out.
-    pub left_out: Option<String>,
+    pub left_out: Option<MissingFact>,
 }
 
-/// Looks at one subject; an error names the facts that are missing.
-pub(crate) type Function = fn(&Subject<'_>) -> Result<Vec<Hit>, Vec<String>>;
+/// What a function has found, or the facts that it lacks.
+pub(crate) type Hits = Result<Vec<Hit>, Vec<MissingFact>>;
+
+/// Looks at one subject.
+pub(crate) type Function = fn(&Subject<'_>) -> Hits;
 
 /// The functions by the name that pages use, in order.
 const FUNCTIONS: &[(&str, Function)] = &[
@@ -216,27 +220,15 @@ pub(crate) fn find(name: &str) -> Option<Function> {
 }
 
 /// Of rules that are judged when all others are done, such as unused suppressions.
-fn judged_elsewhere(_: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+fn judged_elsewhere(_: &Subject<'_>) -> Hits {
     Ok(Vec::new())
 }
 
 /// What comes of a search that left out so many of `what`.
 fn bounded(mut hits: Vec<Hit>, left_out: usize, what: &str) -> Vec<Hit> {
-    let left_out = (0 < left_out).then(|| beyond(what, left_out));
+    let left_out = (0 < left_out).then(|| MissingFact::beyond_limit(what, left_out));
     hits.extend(left_out.map(|left_out| Hit { left_out: Some(left_out), ..Hit::default() }));
     hits
-}
-
-/// That a comparison has stopped, and how many it has left out.
-pub(crate) fn beyond(what: &str, left_out: impl std::fmt::Display) -> String {
-    format!("more {what} {BEYOND} ({left_out} left out)")
-}
-
-const BEYOND: &str = "than can be compared";
-
-/// Whether what a rule lacks is the rest of a comparison that stopped at a bound.
-pub(crate) fn is_beyond_a_bound(missing: &str) -> bool {
-    missing.starts_with("more ") && missing.contains(BEYOND)
 }
 
 /// Judges the mistakes that only recent releases forgive, if no input states a release. Many nodes still run this one or an older

@@ -17,13 +17,12 @@ use patrolint_model::version::PatroniVersion;
 use crate::expression::{MAX_ITEMS, joined};
 use crate::facts::{Scene, Subject};
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::addresses::{advertised, host, is_loopback};
 use crate::functions::keys::replaced_by;
 use crate::functions::schema::values::is_ip;
 use crate::functions::yaml::scalars::template_mark;
 use crate::functions::{Hit, bounded, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// One node's configuration file.
 #[derive(Clone, Copy)]
@@ -48,7 +47,7 @@ const MAX_VALUES: usize = 4_000_000;
 const MAX_SPELLINGS: usize = 64;
 
 /// Files with one name: nodes whose names collide, if their addresses differ, or alternatives for one node.
-pub(crate) fn duplicate_names(subject: &Subject<'_>) -> Found {
+pub(crate) fn duplicate_names(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let mut hits = Vec::new();
     for (name, group) in namesakes(&files(scene)).into_iter().filter(|(_, group)| 1 < group.len()) {
@@ -108,7 +107,7 @@ fn addresses(file: &&NodeFile<'_>) -> Option<String> {
 }
 
 /// Addresses that the files of two nodes advertise.
-pub(crate) fn shared_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn shared_addresses(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     let files = files(subject.scene);
     for (section, port) in [("restapi", 8008), ("postgresql", 5432)] {
@@ -124,7 +123,7 @@ pub(crate) fn shared_addresses(subject: &Subject<'_>) -> Found {
 }
 
 /// Addresses that two member keys contain.
-pub(crate) fn shared_member_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn shared_member_addresses(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let mut hits = Vec::new();
     for (field, port) in [("api_url", 8008), ("conn_url", 5432)] {
@@ -164,7 +163,7 @@ fn host_and_port(address: &str, default_port: u16) -> String {
 }
 
 /// Names, of files and member keys, that lead to one replication slot.
-pub(crate) fn shared_slots(subject: &Subject<'_>) -> Found {
+pub(crate) fn shared_slots(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let of_files = || scene.documents().find_map(|document| document.at(&["bootstrap", "dcs"]));
     if subject.dynamic.map(|dynamic| dynamic.node).or_else(of_files).is_some_and(uses_no_slots) {
@@ -196,7 +195,7 @@ pub(super) fn uses_no_slots(dynamic: &Node) -> bool {
 /// Permanent slots with the name of a member's slot.
 ///
 /// Source: patroni/dcs/__init__.py, `Cluster._merge_permanent_slots`, 4.1.5.
-pub(crate) fn permanent_slots_of_members(subject: &Subject<'_>) -> Found {
+pub(crate) fn permanent_slots_of_members(subject: &Subject<'_>) -> Hits {
     let Some(dynamic) = subject.dynamic else { return Ok(Vec::new()) };
     let slots = ["slots", "permanent_slots", "permanent_replication_slots"];
     let slots = slots.iter().find_map(|name| dynamic.node.get(name)?.as_mapping());
@@ -221,7 +220,7 @@ pub(crate) fn permanent_slots_of_members(subject: &Subject<'_>) -> Found {
 }
 
 /// Members of the DCS without a file, where others have one.
-pub(crate) fn members_without_file(subject: &Subject<'_>) -> Found {
+pub(crate) fn members_without_file(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let with_file: BTreeSet<&str> = files(scene).iter().map(|node| node.name).collect();
     let members = scene.member_names();
@@ -249,7 +248,7 @@ const MAX_NAMESAKES: usize = 100;
 
 /// Clusters that are probably meant to be one: the same DCS, and a scope that differs in case and separators alone or by
 /// a typo, or another namespace.
-pub(crate) fn almost_one_cluster(subject: &Subject<'_>) -> Found {
+pub(crate) fn almost_one_cluster(subject: &Subject<'_>) -> Hits {
     let clusters = clusters(subject.scene);
     let (mut hits, mut left_out) = (Vec::new(), 0);
     for (index, one) in clusters.iter().enumerate() {
@@ -360,7 +359,7 @@ fn servers(setting: &Node) -> Vec<&str> {
 }
 
 /// Nodes that keep their state in different kinds of DCS.
-pub(crate) fn different_dcs_sections(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_dcs_sections(subject: &Subject<'_>) -> Hits {
     let files = nodes(subject.scene);
     let sections = |node: &NodeFile<'_>| {
         let present = DCS_SECTIONS.iter().filter(|name| node.document.get(name).is_some());
@@ -377,7 +376,7 @@ pub(crate) fn different_dcs_sections(subject: &Subject<'_>) -> Found {
 }
 
 /// Nodes that do not share all endpoints of the DCS.
-pub(crate) fn different_endpoints(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_endpoints(subject: &Subject<'_>) -> Hits {
     let files = nodes(subject.scene);
     let with_dcs: Vec<&NodeFile<'_>> = files.iter().filter(|node| !endpoints(node.document).is_empty()).collect();
     let sets: Vec<BTreeSet<String>> = with_dcs.iter().map(|node| endpoints(node.document)).collect();
@@ -420,7 +419,7 @@ pub(crate) fn different_endpoints(subject: &Subject<'_>) -> Found {
 }
 
 /// Nodes with different majors of PostgreSQL.
-pub(crate) fn different_majors(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_majors(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let files = nodes(scene);
     let of_files = files.iter().filter_map(|node| {
@@ -437,7 +436,7 @@ pub(crate) fn different_majors(subject: &Subject<'_>) -> Found {
 }
 
 /// Members that run different minor releases of one major of PostgreSQL.
-pub(crate) fn different_minors(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_minors(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let answers = scene.cluster.into_iter().flat_map(|cluster| cluster.rest.keys());
     let known: Vec<(&str, PostgresVersion, Span)> = answers
@@ -477,7 +476,7 @@ fn full_version(number: u32) -> String {
 /// The one server of the DCS that a file names, if it is an address of another host.
 ///
 /// Source: patroni/dcs/etcd.py, `AbstractEtcdClientWithFailover._load_machines_cache`, 4.1.5.
-pub(crate) fn single_endpoints(subject: &Subject<'_>) -> Found {
+pub(crate) fn single_endpoints(subject: &Subject<'_>) -> Hits {
     let hits = listed_servers(subject).into_iter().filter_map(|listed| {
         let [endpoint] = listed.servers.as_slice() else { return None };
         // A name may stand for many; what runs on the node itself goes with it.
@@ -488,7 +487,7 @@ pub(crate) fn single_endpoints(subject: &Subject<'_>) -> Found {
 }
 
 /// The two servers of the DCS that a file lists, if one runs on the node itself: then there is hardly a third one elsewhere.
-pub(crate) fn two_endpoints(subject: &Subject<'_>) -> Found {
+pub(crate) fn two_endpoints(subject: &Subject<'_>) -> Hits {
     let hits = listed_servers(subject).into_iter().filter_map(|listed| {
         let own = listed.own.filter(|_| listed.servers.len() == 2)?;
         let servers: Vec<String> = listed.servers.iter().map(|server| (*server).to_owned()).collect();
@@ -526,7 +525,7 @@ fn listed_servers<'a>(subject: &Subject<'a>) -> Vec<ListedServers<'a>> {
 }
 
 /// Credentials that differ between nodes; what a file does not hold may come from the environment.
-pub(crate) fn different_credentials(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_credentials(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let files = nodes(scene);
     let mut hits = Vec::new();
@@ -574,7 +573,7 @@ fn candidates<'a>(scene: &Scene<'a>) -> Vec<NodeFile<'a>> {
 }
 
 /// Parameters that every node should have the same, because the node that is promoted brings its own.
-pub(crate) fn different_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_parameters(subject: &Subject<'_>) -> Hits {
     let files = candidates(subject.scene);
     let (paths, left_out) = settings(&files, &["postgresql", "parameters"], must_agree);
     Ok(bounded(compare(subject.scene, &files, &paths, Absent::IsDifferent), left_out, "settings"))
@@ -607,7 +606,7 @@ fn must_agree(path: &Path) -> bool {
 }
 
 /// `bootstrap.dcs` of files that would initialise the cluster differently.
-pub(crate) fn different_bootstrap(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_bootstrap(subject: &Subject<'_>) -> Hits {
     let files: Vec<NodeFile<'_>> = nodes(subject.scene)
         .into_iter()
         .filter(|node| node.document.at(&["bootstrap", "dcs"]).is_some_and(|dcs| python::truthy(&dcs.value)))
@@ -622,7 +621,7 @@ pub(crate) fn different_bootstrap(subject: &Subject<'_>) -> Found {
 }
 
 /// Ways to initialise the cluster that differ.
-pub(crate) fn different_initdb(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_initdb(subject: &Subject<'_>) -> Hits {
     let files: Vec<NodeFile<'_>> = nodes(subject.scene)
         .into_iter()
         .filter(|node| node.document.get("bootstrap").is_some_and(|bootstrap| python::truthy(&bootstrap.value)))
@@ -632,7 +631,7 @@ pub(crate) fn different_initdb(subject: &Subject<'_>) -> Found {
 }
 
 /// Nodes that disagree on pg_rewind.
-pub(crate) fn different_rewind(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_rewind(subject: &Subject<'_>) -> Hits {
     let paths = [path(&["postgresql", "use_pg_rewind"])];
     let files = nodes(subject.scene);
     if !values_at(subject.scene, &files, &paths[0]).iter().flatten().any(|it| python::truthy(&it.value)) {
@@ -642,7 +641,7 @@ pub(crate) fn different_rewind(subject: &Subject<'_>) -> Found {
 }
 
 /// Nodes that disagree on the watchdog.
-pub(crate) fn different_watchdog(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_watchdog(subject: &Subject<'_>) -> Hits {
     let files = candidates(subject.scene);
     if files.len() < 2 {
         return Ok(Vec::new());
@@ -665,7 +664,7 @@ pub(crate) fn different_watchdog(subject: &Subject<'_>) -> Found {
 }
 
 /// REST APIs that use TLS on only some nodes.
-pub(crate) fn different_tls(subject: &Subject<'_>) -> Found {
+pub(crate) fn different_tls(subject: &Subject<'_>) -> Hits {
     let files: Vec<NodeFile<'_>> =
         nodes(subject.scene).into_iter().filter(|node| node.document.get("restapi").is_some()).collect();
     let of = |node: &NodeFile<'_>| {
@@ -681,7 +680,7 @@ pub(crate) fn different_tls(subject: &Subject<'_>) -> Found {
 }
 
 /// Settings that one node alone has otherwise; what other rules compare is left to them.
-pub(crate) fn drifting_settings(subject: &Subject<'_>) -> Found {
+pub(crate) fn drifting_settings(subject: &Subject<'_>) -> Hits {
     let files = nodes(subject.scene);
     if files.len() < 3 {
         return Ok(Vec::new());
@@ -1004,7 +1003,7 @@ fn names<'a>(scene: &Scene<'a>) -> Vec<(&'a str, Span)> {
 }
 
 /// A `bin_dir` of one major version's package, as `major`, while the repository installs another, as `installed`.
-pub(crate) fn uninstalled_programs(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn uninstalled_programs(subject: &Subject<'_>) -> Hits {
     /// Where the packages of Debian and of Red Hat put the programs.
     const PACKAGED: [&str; 2] = ["/usr/lib/postgresql/", "/usr/pgsql-"];
     let hit = subject.configuration.and_then(|file| {

@@ -7,9 +7,10 @@ use patrolint_model::problem::Label;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 
 /// Every observation as `item`: its `kind`, its `member` or an empty text, and its fields.
-pub(crate) fn observations(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn observations(subject: &Subject<'_>) -> Hits {
     let hit = |Sighting { observation, member, span }: &Sighting| {
         let own = [("kind", observation.kind.name()), ("member", member.as_deref().unwrap_or_default())];
         let fields = observation.fields.iter().map(|(name, value)| (*name, value.as_str()));

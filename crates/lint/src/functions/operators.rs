@@ -8,6 +8,7 @@ use patrolint_model::syntax::tree::Span;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 
 /// Fields and settings without which a failover can lose data, or a client gets in that should not.
 const SAFETY_FIELDS: [&str; 8] = [
@@ -22,7 +23,7 @@ const SAFETY_FIELDS: [&str; 8] = [
 ];
 
 /// The number of instances of a cluster that is no standby cluster, as `instances`, with its `field`.
-pub(crate) fn operator_instances(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn operator_instances(subject: &Subject<'_>) -> Hits {
     let hit = managed(subject).filter(|managed| !managed.is_standby).and_then(|managed| {
         let instances = managed.instances.as_ref()?;
         // No instance at all is how a cluster is shut down.
@@ -34,7 +35,7 @@ pub(crate) fn operator_instances(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<
 }
 
 /// The fields that are misspelt or misplaced. Any other unknown name may be a field of a newer operator.
-pub(crate) fn unknown_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn unknown_fields(subject: &Subject<'_>) -> Hits {
     let Some(managed) = managed(subject) else { return Ok(Vec::new()) };
     let hits = managed.faults.iter().filter_map(|FieldFault { span, section, kind }| {
         let FaultKind::Unknown { known, is_closed } = kind else { return None };
@@ -56,7 +57,7 @@ pub(crate) fn unknown_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Stri
 }
 
 /// The settings in whose place the operator uses another value.
-pub(crate) fn overridden_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn overridden_fields(subject: &Subject<'_>) -> Hits {
     let Some(managed) = managed(subject) else { return Ok(Vec::new()) };
     let hits = managed.faults.iter().filter_map(|FieldFault { span, section, kind }| {
         let FaultKind::Overridden { setting, used } = kind else { return None };
@@ -70,7 +71,7 @@ pub(crate) fn overridden_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<S
 }
 
 /// The values for which the resource is refused.
-pub(crate) fn refused_fields(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_fields(subject: &Subject<'_>) -> Hits {
     let faults = managed(subject).into_iter().flat_map(|managed| &managed.faults);
     let hits = faults.filter_map(|FieldFault { span, section, kind }| {
         let FaultKind::Refused { key, reason, remedy } = kind else { return None };

@@ -7,6 +7,7 @@ use patrolint_model::postgresql::parameter::Parameter;
 use patrolint_model::syntax::tree::{Entry, Mapping, Node, Value};
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::{Hit, documents};
 
 /// The roles that can have settings of their own in the subject's release.
@@ -56,7 +57,7 @@ pub(super) fn reaches_leader(subject: &Subject<'_>, key: &str, name: &str) -> bo
 ///
 /// Source: patroni/config.py, `Config.build_effective_postgresql_configuration`; patroni/\_\_main\_\_.py,
 /// `Patroni._run_cycle`; 5.0.0.
-pub(crate) fn unapplied_role_parameters(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn unapplied_role_parameters(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for document in documents(subject) {
         for role in roles(subject) {

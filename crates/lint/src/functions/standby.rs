@@ -7,8 +7,7 @@ use patrolint_model::syntax::tree::Node;
 use crate::facts::{Subject, value};
 use crate::findings::place;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// Parameters that must not be lower on a standby than on its primary, with Patroni's defaults.
 const LIMITS: [(&str, i128); 5] = [
@@ -22,7 +21,7 @@ const LIMITS: [(&str, i128); 5] = [
 /// Standby clusters of this cluster whose members have names of this one's: PostgreSQL and Patroni recognise a standby by its name alone.
 ///
 /// Source: patroni/postgresql/sync.py, `_ReplicaList.__init__`, 2.0.0 to 4.1.5.
-pub(crate) fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Found {
+pub(crate) fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let own: Vec<String> = scene.member_names().iter().map(|name| name.to_lowercase()).collect();
     let hits = scene.relatives(true).iter().filter_map(|&(other, config)| {
@@ -39,7 +38,7 @@ pub(crate) fn standby_clusters_of_same_names(subject: &Subject<'_>) -> Found {
 }
 
 /// The cluster of the input that this standby cluster replicates from: a primary cluster with the same system identifier.
-pub(crate) fn source_cluster(subject: &Subject<'_>) -> Found {
+pub(crate) fn source_cluster(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let [(source, config)] = *scene.relatives(false) else { return Ok(Vec::new()) };
     let hit = Hit::default().with("source", source.name()).with("source_dynamic", value(config));

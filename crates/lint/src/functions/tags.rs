@@ -9,12 +9,11 @@ use patrolint_model::problem::Label;
 use patrolint_model::syntax::tree::{Mapping, Node};
 
 use crate::facts::{Scene, Subject};
+use crate::functions::Hits;
 use crate::functions::{Hit, keys};
 
-type Found = Result<Vec<Hit>, Vec<String>>;
-
 /// Tags in a member's key that are nearly one of Patroni's. Those that the node's file has too are reported there.
-pub(crate) fn misspelt_member_tags(subject: &Subject<'_>) -> Found {
+pub(crate) fn misspelt_member_tags(subject: &Subject<'_>) -> Hits {
     let Some(member) = subject.member else { return Ok(Vec::new()) };
     let Some(tags) = published_tags(subject.scene, member).and_then(Node::as_mapping) else { return Ok(Vec::new()) };
     let known = schema::names_below(Document::Local, &["tags"]);
@@ -34,7 +33,7 @@ pub(crate) fn misspelt_member_tags(subject: &Subject<'_>) -> Found {
 /// subject of `replication_circles`.
 ///
 /// Source: patroni/ha.py, `Ha._get_node_to_follow`, 2.0.0 to 4.1.5.
-pub(crate) fn configured_replication_loops(subject: &Subject<'_>) -> Found {
+pub(crate) fn configured_replication_loops(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let published = |name: &str| published_tags(scene, name)?.get("replicatefrom")?.as_str();
     let mut upstream: BTreeMap<&str, Option<&str>> =
@@ -59,7 +58,7 @@ pub(crate) fn configured_replication_loops(subject: &Subject<'_>) -> Found {
 }
 
 /// Each `replicatefrom` in the files of a cluster that names none of its nodes, as `upstream`, with the `names` of these.
-pub(crate) fn unknown_upstreams(subject: &Subject<'_>) -> Found {
+pub(crate) fn unknown_upstreams(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     // A single file shows nothing about the other nodes, and a running cluster has its own rule.
     if scene.configurations.len() < 2 || !scene.member_names().is_empty() {

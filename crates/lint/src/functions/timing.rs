@@ -8,8 +8,7 @@ use patrolint_model::syntax::tree::{Node, Value};
 use crate::facts::Subject;
 use crate::findings::place;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// What the default timings leave, in seconds.
 const USUAL_BUDGET_SECONDS: i128 = 5;
@@ -18,7 +17,7 @@ const DEFAULT_SAFETY_MARGIN_SECONDS: i128 = 5;
 /// A watchdog that leaves little time, or none, between a loop that waits for the DCS and the reset of the host.
 ///
 /// Source: patroni/watchdog/base.py, `WatchdogConfig` and `Watchdog._activate`, 2.0.0 to 4.1.5; docs/watchdog.rst.
-pub(crate) fn watchdog_budget(subject: &Subject<'_>) -> Found {
+pub(crate) fn watchdog_budget(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|file| file.document.as_ref());
     let (Some(document), Some(global)) = (document, &subject.global) else { return Ok(Vec::new()) };
     let Some(watchdog) = document.get("watchdog").and_then(Node::as_mapping) else { return Ok(Vec::new()) };
@@ -65,7 +64,7 @@ const ZOOKEEPER_SESSION_SECONDS: i128 = 20 * 2;
 /// A `ttl` that ZooKeeper cuts short.
 ///
 /// Source: ZooKeeper Administrator's Guide, `maxSessionTimeout`; patroni/dcs/zookeeper.py, `ZooKeeper.set_ttl`, 4.1.5.
-pub(crate) fn shortened_sessions(subject: &Subject<'_>) -> Found {
+pub(crate) fn shortened_sessions(subject: &Subject<'_>) -> Hits {
     let (Some(dynamic), Some(global)) = (subject.dynamic, &subject.global) else { return Ok(Vec::new()) };
     let of_dump = subject.scene.cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| dcs.kind);
     let names_zookeeper = |document: &Node| ["zookeeper", "exhibitor"].iter().any(|name| document.get(name).is_some());

@@ -9,12 +9,11 @@ use patrolint_model::version::PatroniVersion;
 use crate::facts::Subject;
 use crate::findings::place;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// Each release that is judged as another one, with the nodes that run it. Without a running cluster it is the one that the user gave,
 /// reported once.
-pub(crate) fn unsupported_releases(subject: &Subject<'_>) -> Found {
+pub(crate) fn unsupported_releases(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let mut nodes: BTreeMap<PatroniVersion, Vec<&str>> = BTreeMap::new();
     match (scene.cluster, subject.configuration) {
@@ -40,7 +39,7 @@ pub(crate) fn unsupported_releases(subject: &Subject<'_>) -> Found {
 }
 
 /// The major of PostgreSQL if it is newer than all known ones, reported once for a cluster or for the files without one.
-pub(crate) fn unknown_major(subject: &Subject<'_>) -> Found {
+pub(crate) fn unknown_major(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let is_first = match (scene.cluster, subject.configuration) {
         (Some(_), None) => true,

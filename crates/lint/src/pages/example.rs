@@ -22,6 +22,7 @@
 //! heading may name a release to assume, the day, or another DCS than etcd: `## Bad (Patroni 3.1.2)`, `## Bad (PostgreSQL 16)`,
 //! `## Bad (on 2027-04-01)`, `## Bad (in consul)`. With `(live)`, the inputs count as read at once.
 
+use patrolint_evidence::snapshot::Incomplete;
 use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, LocalConfiguration, RestAnswer, Snapshot};
 use patrolint_formats::dump::DcsKind;
@@ -29,11 +30,13 @@ use patrolint_formats::forms::content::{AccessFile, Content, Observation};
 use patrolint_formats::forms::patrolint_servers::read_servers;
 use patrolint_formats::forms::{Vocabulary, identify};
 use patrolint_formats::input::RawFile;
+use patrolint_formats::stored::captures::{login_failure, stands_for_withheld_certificate};
 use patrolint_formats::template;
 use patrolint_model::config::effective::Environment;
 use patrolint_model::dcs_key::DcsKey;
 use patrolint_model::disclosure;
 use patrolint_model::disclosure::Origin;
+use patrolint_model::probe::FailedLogin;
 use patrolint_model::probe::{Probe, ProbeLayer};
 use patrolint_model::source_map::{SourceId, SourceMap};
 use patrolint_model::syntax::tree::{Node, Value};
@@ -166,7 +169,9 @@ impl Example {
         {
             if name.starts_with("dcs:") {
                 let (name, incomplete) = match name.strip_suffix(" incomplete") {
-                    Some(name) => (name, Some("it contains fewer keys than its own count".to_owned())),
+                    Some(name) => {
+                        (name, Some(Incomplete::Because("it contains fewer keys than its own count".to_owned())))
+                    }
                     None => (name.as_str(), None),
                 };
                 let (name, doubts) = match name.strip_suffix(" doubted") {
@@ -188,7 +193,10 @@ impl Example {
                     None => cluster.dcs = dcs,
                 }
             } else if let Some(member) = name.strip_prefix("sql:").and_then(|it| it.strip_suffix(" unreachable")) {
-                cluster.probes.unreached.insert(member.to_owned(), text.trim().to_owned());
+                cluster
+                    .probes
+                    .unreached
+                    .insert(member.to_owned(), FailedLogin::new(login_failure(text.trim()), text.trim()));
             } else if let Some((owner, probes)) = probes(name, text) {
                 probes.into_iter().for_each(|probe| cluster.probes.add(owner.to_owned(), probe));
             } else if name == "dcs unreachable" {
@@ -203,7 +211,10 @@ impl Example {
                 cluster.dcs.iter_mut().for_each(|dcs| dcs.servers = servers.clone().unwrap_or_default());
             } else if let Some(member) = name.strip_prefix("rest:") {
                 let (member, answer) = match member.strip_suffix(" unreachable") {
-                    Some(member) => (member, RestAnswer::Unreachable { reason: text.trim().to_owned() }),
+                    Some(member) => {
+                        let wants_withheld_certificate = stands_for_withheld_certificate(text);
+                        (member, RestAnswer::Unreachable { reason: text.trim().to_owned(), wants_withheld_certificate })
+                    }
                     None => {
                         let (source, json) = parsed_json(&mut snapshot.sources, name, text);
                         (member, RestAnswer::Answered { source, json })

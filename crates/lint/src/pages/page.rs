@@ -375,7 +375,7 @@ impl Fields<'_> {
             incident: self.optional("incident")?,
             voids: self.voids()?,
             advises: self.names("advises")?,
-            against: self.names("against")?,
+            against: self.against()?,
             traits: self.names("traits")?,
             latent: self.flag("latent")?,
             worst: self.choice("worst", "data_loss, no_failover or other")?.unwrap_or(Consequence::Other),
@@ -437,6 +437,14 @@ impl Fields<'_> {
     fn names<T: FromStr>(&self, key: &str) -> Result<Vec<T>, PageError> {
         let known = |name: &Text| name.parse().map_err(|_| self.error_at(key, &format!("{key} does not take {name}")));
         self.list(key)?.iter().map(known).collect()
+    }
+
+    fn against(&self) -> Result<Vec<Claim>, PageError> {
+        let claims: Vec<Claim> = self.names("against")?;
+        match claims.iter().find(|claim| !Claim::OF_SWITCHOVER.contains(claim)) {
+            Some(other) => Err(self.error_at("against", &format!("against does not take {}", other.name()))),
+            None => Ok(claims),
+        }
     }
 
     fn each(&self) -> Result<Vec<Each>, PageError> {

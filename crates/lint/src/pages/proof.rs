@@ -110,6 +110,7 @@ pub fn faults_of_bug(registry: &Registry, table: &str, code: &str) -> Vec<String
                 }
                 Outcome::Checked(_) => {}
                 Outcome::Unknown { missing } if has_it => {
+                    let missing = Vec::from_iter(missing.iter().map(ToString::to_string));
                     wrong.push(format!("it finds nothing on {release}: {}", missing.join("; ")));
                 }
                 Outcome::NotApplicable if has_it => wrong.push(format!("it does not apply on {release}, which has it")),
@@ -138,7 +139,9 @@ fn find(registry: &Registry, rule: &Rule, example: &Example, standard: Standard)
     for (code, _, outcome) in check_and_count(registry, &snapshot, example.given, &settings).0 {
         match outcome {
             Outcome::Checked(findings) => found.extend(findings),
-            Outcome::Unknown { missing: facts } if code == rule.code() => missing.extend(facts),
+            Outcome::Unknown { missing: facts } if code == rule.code() => {
+                missing.extend(facts.iter().map(ToString::to_string))
+            }
             Outcome::Unknown { .. } | Outcome::NotApplicable => {}
         }
     }

@@ -2,8 +2,10 @@
 
 use std::sync::OnceLock;
 
+use patrolint_formats::stored::pages::{declare_commands, undeclared_actions};
 use patrolint_model::version::PatroniVersion;
 
+use crate::advice::commands::mark_commands;
 use crate::expression::Compiled;
 use crate::functions;
 use crate::functions::Function;
@@ -97,7 +99,11 @@ impl Registry {
         if errors.is_empty() { Ok(self) } else { Err(errors) }
     }
 
-    fn add(&mut self, page: Page) -> Result<(), String> {
+    fn add(&mut self, mut page: Page) -> Result<(), String> {
+        for advice in page.help.iter_mut().chain(&mut page.notes) {
+            *advice = declare_commands(advice).into();
+        }
+        page.advises.extend(page.help.iter().flat_map(|help| undeclared_actions(help)));
         let rule = Rule::new(page)?;
         self.rules.retain(|other| other.code() != rule.code());
         if self.rules.iter().any(|other| other.slug() == rule.slug()) {
@@ -221,7 +227,10 @@ impl Rule {
 }
 
 impl Definition {
-    fn of(page: Page) -> Result<Box<Self>, String> {
+    fn of(mut page: Page) -> Result<Box<Self>, String> {
+        for advice in page.help.iter_mut().chain(&mut page.notes) {
+            *advice = mark_commands(advice).into();
+        }
         let find = |name: &Text| functions::find(name).ok_or_else(|| format!("there is no function {name}"));
         let function = page.function.as_ref().map(find).transpose()?;
         Ok(Box::new(Self { compiled: Compiled::of(&page), page, function }))

@@ -109,6 +109,7 @@ impl ClientAddress {
             if !is_trusted && facts["is_listening"] == true {
                 facts["error"] = format!("{}; add --sql-trust {host}", SqlError::Withheld).into();
                 facts["error_kind"] = "withheld".into();
+                facts["failure"] = json!(SqlError::Withheld.kind());
             }
             (facts["backend"], facts["server"]) = (backend.name.as_str().into(), server.name.as_str().into());
             Some(facts)
@@ -149,7 +150,7 @@ impl ClientAddress {
     async fn facts(&self, server: &Server) -> Value {
         let failure = |error: SqlError| {
             let is_listening = !matches!(error, SqlError::Unreachable(_) | SqlError::Timeout(_) | SqlError::NotReady);
-            json!({"error": error.to_string(), "error_kind": kind(&error), "is_listening": is_listening})
+            json!({"error": error.to_string(), "error_kind": kind(&error), "failure": error.kind(), "is_listening": is_listening})
         };
         let mut facts = self.ask(server).await.unwrap_or_else(failure);
         let (host, port) = server.address.host_and_port().unwrap_or_default();

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use patrolint_formats::dcs_server::DcsServer;
 use patrolint_formats::key_layout::ClusterName;
-use patrolint_model::cluster::is_leader_role;
+use patrolint_model::cluster::MemberRole;
 
 use crate::capture::Target;
 use crate::capture::members::{Asked, STATUS, VIEWS};
@@ -117,7 +117,7 @@ impl DcsReader for ClusterView {
 pub(crate) fn keep_one_view(asked: &mut [Asked]) {
     let rank = |asked: &Asked| {
         let status = asked.answer(STATUS).map(tree).unwrap_or_default();
-        let leads = matches!(status["role"].as_str(), Some("primary" | "master" | "standby_leader"));
+        let leads = status["role"].as_str().is_some_and(|role| MemberRole::named(role).leads());
         let answered = VIEWS.map(|path| asked.answer(path).is_some());
         (answered, status["timeline"].as_u64(), leads)
     };
@@ -149,9 +149,9 @@ fn keys_of_view(base: &str, view: &Value) -> Vec<StoredKey> {
         });
         let urls = json!({ "api_url": member["api_url"], "conn_url": conn_url });
         keys.push(key(&format!("members/{name}"), urls.to_string()));
-        match member["role"].as_str() {
-            Some(role) if is_leader_role(role) => keys.push(key("leader", name.to_owned())),
-            Some("sync_standby" | "quorum_standby") => standbys.push(name),
+        match member["role"].as_str().map(MemberRole::named) {
+            Some(role) if role.is_listed_as_leader() => keys.push(key("leader", name.to_owned())),
+            Some(role) if role.is_listed_in_sync() => standbys.push(name),
             _ => {}
         }
     }

@@ -8,9 +8,9 @@ use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
 
 use patrolint_formats::dcs_server::DcsServer;
-use patrolint_formats::format_version::CAPTURE_VERSION;
 use patrolint_formats::input::RawFile;
 use patrolint_formats::key_layout::ClusterName;
+use patrolint_formats::stored::CAPTURE_VERSION;
 use patrolint_logs::message::vocabulary::Vocabulary;
 use patrolint_model::disclosure;
 use patrolint_model::disclosure::Origin;
@@ -21,6 +21,7 @@ use patrolint_model::syntax::{json as parse_json, yaml};
 use crate::capture::clusters::{CapturedCluster, ClusterKey};
 use crate::capture::members::Asked;
 use crate::capture::{Picture, Taken, Target};
+use crate::client::FailureKind;
 use crate::client::address::Address;
 use crate::client::settings::Dcs;
 use crate::client::{Keys, OnlineError};
@@ -108,7 +109,10 @@ impl Writer<'_> {
                         add(&format!("rest/{}{path}.{kind}", file_name(&asked.id.name)), text);
                         json!({ "status": answer.status, "ms": answer.latency_ms })
                     }
-                    Err(error) => json!({ "status": null, "error": error.reason() }),
+                    Err(error) => {
+                        let is_withheld = error.kind() == FailureKind::CertificateWithheld;
+                        json!({ "status": null, "error": error.reason(), "wants_withheld_certificate": is_withheld })
+                    }
                 };
                 status.insert((*path).to_owned(), told);
             }
@@ -145,6 +149,7 @@ impl Writer<'_> {
             "dcs": section(&self.target.dcs),
             "revision": keys.revision,
             "doubts": doubts,
+            "is_unconfirmed": keys.stale.is_some(),
             "incomplete": keys.incomplete,
             "keys": own.iter().map(key).collect::<Map<_, _>>(),
         })

@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use patrolint_formats::capture_additions::{HistoricValue, KeyHistory};
-use patrolint_formats::format_version::CAPTURE_VERSION;
 use patrolint_formats::input::RawFile;
 use patrolint_formats::key_layout::ClusterName;
+use patrolint_formats::stored::CAPTURE_VERSION;
 use patrolint_model::disclosure::Origin;
 
 use crate::capture::files::{MANIFEST, pretty, redacted};

@@ -45,7 +45,7 @@ impl DcsReader for Kubernetes {
 }
 
 fn translate(lists: &Lists, settings: &Settings) -> Result<Keys, OnlineError> {
-    let malformed = |reason: String| OnlineError::Server { endpoint: lists.endpoint.clone(), reason };
+    let malformed = |reason: String| OnlineError::of_server(lists.endpoint.clone(), reason);
     let documents = lists.texts.iter().map(|text| json::parse(NOWHERE, text)).collect::<Result<Vec<_>, _>>();
     let documents = documents.map_err(|_| malformed("its answer is not JSON: is it Kubernetes?".to_owned()))?;
     // The API splits a list only on request, and Patroni reads no second page either.

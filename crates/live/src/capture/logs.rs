@@ -4,12 +4,13 @@ use std::io::{self, Read};
 
 use serde_json::json;
 
-use patrolint_formats::capture_additions::{LEFT_OUT, LogSources, NOT_A_LOG};
-use patrolint_formats::format_version::CAPTURE_VERSION;
+use patrolint_formats::capture_additions::{HIDDEN, LEFT_OUT, LogSources, NOT_A_LOG};
+use patrolint_formats::input::files::exclusion;
 use patrolint_formats::input::files::room::Room;
 use patrolint_formats::input::files::stream;
 use patrolint_formats::input::{RawFile, Unread, files, text};
 use patrolint_formats::log::{end_of, read_text, start_of};
+use patrolint_formats::stored::CAPTURE_VERSION;
 use patrolint_logs::message::masking::Masker;
 use patrolint_logs::message::matcher::KnownMessage;
 use patrolint_logs::message::transcript::Transcript;
@@ -168,6 +169,7 @@ impl LogEnd {
         match &file.unread {
             None => Self { text: text::decode(&file.bytes).text.into_owned(), lines_above: 0 }.checked(),
             Some(Unread::Binary) => Err(NOT_A_LOG.to_owned()),
+            Some(Unread::Excluded(exclusion::HIDDEN)) => Err(HIDDEN.to_owned()),
             Some(unread) => Err(unread.reason()),
         }
     }

@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
+use patrolint_formats::stored::captures::read_probes;
 use patrolint_model::probe::Probe;
 
 use crate::capture::Picture;
@@ -19,7 +20,7 @@ impl Picture {
             let Some(text) = str::from_utf8(&file.bytes).ok().filter(|text| text.contains("\"mark\"")) else {
                 continue;
             };
-            let Ok(mut probes) = Probe::read_all(text) else { continue };
+            let Ok(mut probes) = read_probes(text) else { continue };
             probes.iter_mut().flat_map(|probe| probe.sections.values_mut()).for_each(|it| numbers.replace_in(it));
             file.bytes = probes.iter().map(Probe::to_lines).collect::<String>().into_bytes();
         }

@@ -38,7 +38,6 @@ use crate::capture::cluster_view::{ClusterView, keep_one_view};
 use crate::capture::files::Writer;
 pub use crate::capture::files::{file_name, redacted_configuration};
 use patrolint_formats::dcs_server::DcsServer;
-use patrolint_formats::dump::UNCONFIRMED;
 use patrolint_formats::input::RawFile;
 use patrolint_formats::key_layout::with_single_slashes;
 use patrolint_logs::message::masking::KnownSecrets;
@@ -101,11 +100,26 @@ pub struct Picture {
     /// The files, a folder for each cluster.
     pub files: Vec<RawFile>,
     /// What did not work, in words.
-    pub failures: Vec<String>,
+    failures: Vec<String>,
+    /// Why the PostgreSQL of a member could not be read although that was required, by the member's name.
+    failed_logins: Vec<(String, String)>,
     /// When it was taken, in seconds since 1970.
     pub taken_at: u64,
     /// The secrets of the configuration, which no log may show. They are in none of the files.
     pub(crate) secrets: KnownSecrets,
+}
+
+impl Picture {
+    /// What did not work, in words.
+    pub fn failures(&self) -> impl Iterator<Item = String> {
+        let logins = self.failed_logins.iter().map(|(member, reason)| format!("{member}, PostgreSQL: {reason}"));
+        self.failures.iter().cloned().chain(logins)
+    }
+
+    /// Notes something else that did not work.
+    pub fn add_failure(&mut self, reason: String) {
+        self.failures.push(reason);
+    }
 }
 
 /// Why there is no picture at all; the environment or the settings are to blame.
@@ -117,10 +131,10 @@ pub enum CaptureError {
     Online(#[from] OnlineError),
     /// Neither the DCS nor a member answers.
     #[error("cannot read the cluster: {dcs}{}", .member.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default())]
-    #[diagnostic(help("{}", client::server_words::advice(dcs)))]
+    #[diagnostic(help("{}", client::server_words::advice(dcs.kind())))]
     NoAnswer {
         /// The result of reading the DCS.
-        dcs: String,
+        dcs: Box<OnlineError>,
         /// The result of querying the own member, if one is configured.
         member: Option<String>,
     },
@@ -280,7 +294,7 @@ async fn once(
     let stale = keys.iter().filter_map(|keys| keys.stale.as_ref());
     let stale = stale.map(|why| match target.dcs {
         Dcs::Raft(_) => why.clone(),
-        _ => format!("{UNCONFIRMED}: {why}"),
+        _ => format!("no majority of its servers confirmed it: {why}"),
     });
     let doubts = stale.chain(keys.iter().flat_map(|keys| keys.doubts.iter().cloned())).collect();
     Ok(Taken { keys, servers, asked, probed, doubts, withheld })
@@ -313,10 +327,10 @@ async fn keys_and_members(
             Some(url) => {
                 api_urls_of_view(members, url, target).await.map_err(|member| match is_read_through_members {
                     true => CaptureError::NoMember { reason: member.to_string() },
-                    false => CaptureError::NoAnswer { dcs: error.to_string(), member: Some(member.to_string()) },
+                    false => CaptureError::NoAnswer { dcs: error.clone().into(), member: Some(member.to_string()) },
                 })?
             }
-            None => return Err(CaptureError::NoAnswer { dcs: error.to_string(), member: None }),
+            None => return Err(CaptureError::NoAnswer { dcs: error.clone().into(), member: None }),
         },
     };
     let is_withheld = urls.values().flatten().any(|url| members.http().withholds_certificate(url));

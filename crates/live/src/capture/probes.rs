@@ -7,7 +7,7 @@ use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
 use patrolint_formats::input::RawFile;
-use patrolint_model::probe::{CONNECTION, Probe, ProbeLayer, REPLICA_LOGINS};
+use patrolint_model::probe::{FailedLogin, LoginFailure, Probe, ProbeLayer, REPLICA_LOGINS};
 
 use crate::capture::client_address::ClientAddress;
 use crate::capture::clusters::CapturedCluster;
@@ -112,9 +112,9 @@ pub(super) async fn add(
         others.iter().for_each(|(name, probe)| add(&id.cluster, format!("tools/{name}"), probe));
     }
     let failures = sql.iter().filter(|_| wanted.is_sql_required);
-    picture.failures.extend(
-        failures.filter_map(|(id, probe)| Some(format!("{}, PostgreSQL: {}", id.name, probe.errors.get(CONNECTION)?))),
-    );
+    picture
+        .failed_logins
+        .extend(failures.filter_map(|(id, probe)| Some((id.name.clone(), probe.failed_login.clone()?.reason))));
 }
 
 /// The probes of the clients' address and of the proxies, each with a name for its file.
@@ -154,7 +154,8 @@ async fn of_members(
     let read = async |(index, id): (usize, &MemberId)| {
         if limits.members <= index || limits.all_members().as_millis() <= u128::from(watch.milliseconds()) {
             let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
-            probe.add_error(CONNECTION, "it was not read, because there are too many members");
+            probe.failed_login =
+                Some(FailedLogin::new(LoginFailure::Other, "it was not read, because there are too many members"));
             return (id.clone(), probe);
         }
         let sql = if is_own(id) { sql } else { &elsewhere };

@@ -13,6 +13,7 @@ use patrolint_formats::capture_additions::{LOG_SOURCES_MARK, LogSources};
 use patrolint_formats::input::RawFile;
 use patrolint_formats::input::child_process::Termination;
 use patrolint_formats::input::files::archive;
+use patrolint_formats::stored::captures::read_probes;
 use patrolint_logs::message::ssh::reason_in;
 use patrolint_model::probe::{Probe, ProbeLayer};
 use patrolint_model::secrets::prose;
@@ -153,7 +154,7 @@ impl Picture {
     /// Notes that a member's host gave nothing, which is a gap for every command.
     pub fn add_unread_host(&mut self, member: &RemoteMember, error: &RemoteError) {
         let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
-        let probe = Probe::of_unread(&format!("the host of {}", member.name), &error.to_string());
+        let probe = Probe::of_unread_host(&member.name, &error.to_string());
         // A run that finds a failure visits the hosts again, for their logs.
         self.files.retain(|known| known.name != name);
         self.files.push(RawFile { name, bytes: probe.to_lines().into_bytes(), ..RawFile::default() });
@@ -198,7 +199,7 @@ impl Picture {
             if path.starts_with("sql/") {
                 bytes = self.with_local_logins(&name, text).map_or(bytes, String::into_bytes);
                 // The session that failed from here has been made there.
-                self.failures.retain(|failure| !failure.starts_with(&format!("{}, PostgreSQL: ", member.name)));
+                self.failed_logins.retain(|(name, _)| *name != member.name);
             }
             self.files.retain(|known| known.name != name);
             self.files.push(RawFile { name, bytes, ..RawFile::default() });
@@ -209,14 +210,14 @@ impl Picture {
 
     fn probes_in(&self, name: &str) -> Option<Vec<Probe>> {
         let file = self.files.iter().find(|file| file.name == name)?;
-        Probe::read_all(str::from_utf8(&file.bytes).ok()?).ok()
+        read_probes(str::from_utf8(&file.bytes).ok()?).ok()
     }
 
     /// A remote SQL probe with the logins that were tried from here. A member's login to itself crosses no firewall.
     fn with_local_logins(&self, name: &str, remote: &str) -> Option<String> {
         let logins = self.probes_in(name)?.pop()?.sections.remove("logins")?;
         logins.get("replication")?;
-        let mut probe = Probe::read_all(remote).ok()?.pop()?;
+        let mut probe = read_probes(remote).ok()?.pop()?;
         // Only its own login shows that the member's configuration has wrong credentials.
         let is_refused = |role| matches!(probe.field("logins", role)["result"].as_str(), Some("password" | "role"));
         if is_refused("replication") || is_refused("rewind") {
@@ -228,7 +229,7 @@ impl Picture {
 
     /// Where a remote probe goes in the folder of its cluster; `None`: it is not taken.
     fn path_of_probe(&self, member: &RemoteMember, kind: &str, name: &str, text: &str) -> Option<String> {
-        let (own, probes) = (file_name(&member.name), Probe::read_all(text).ok().filter(|all| !all.is_empty())?);
+        let (own, probes) = (file_name(&member.name), read_probes(text).ok().filter(|all| !all.is_empty())?);
         // A host speaks only for its own member.
         let is_own = |layer| probes.iter().all(|it| it.layer == layer && it.member.as_ref() == Some(&member.name));
         let path = format!("{kind}/{own}.jsonl");

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use patrolint_model::postgresql::queries;
 use patrolint_model::postgresql::queries::Query;
-use patrolint_model::probe::{CONNECTION, FORMER_MEMBER, Probe, ProbeLayer};
+use patrolint_model::probe::{FORMER_MEMBER, FailedLogin, LoginFailure, Probe, ProbeLayer};
 
 use crate::capture::members::MemberId;
 use crate::capture::progress;
@@ -124,9 +124,9 @@ impl SqlTarget {
                 self.withheld.get_or_init(|| ());
                 let host = address.and_then(Address::host_and_port).map_or("HOST", |(host, _)| host);
                 let reason = format!("{}; add --sql-trust {host}, or --sql-trust all", SqlError::Withheld);
-                probe.add_error(CONNECTION, reason);
+                probe.failed_login = Some(FailedLogin::new(LoginFailure::Credentials, reason));
             }
-            Err(error) => probe.add_error(CONNECTION, error.to_string()),
+            Err(error) => probe.failed_login = Some(FailedLogin::new(error.kind(), error.to_string())),
         }
         probe
     }
@@ -157,7 +157,7 @@ impl SqlTarget {
         let first =
             Psql { pods, pod: &id.name, user: &self.reader.user, database: &self.reader.database, limit: self.limit };
         if let Err(error) = self.read_sections(&first, Route::Pod(&first), leader, &mut probe).await {
-            probe.add_error(CONNECTION, error.to_string());
+            probe.failed_login = Some(FailedLogin::new(error.kind(), error.to_string()));
         }
         // A session on the socket does not see the address by which pg_hba.conf on the other members knows this one.
         if let Some(Value::Object(server)) = probe.sections.get_mut("server") {
@@ -169,7 +169,7 @@ impl SqlTarget {
     /// If the configured member has refused Patroni's own password: whether it does so at the address that Patroni uses.
     pub(super) async fn refused_superuser(&self, probe: &Probe) -> Option<Probe> {
         let member = self.configured_for.as_ref().filter(|member| probe.member.as_ref() == Some(member))?;
-        probe.errors.get(CONNECTION).filter(|reason| **reason == SqlError::Password.to_string())?;
+        probe.failed_login.as_ref().filter(|login| login.kind == LoginFailure::Password)?;
         // With a socket, Patroni's login can depend on its user in the operating system.
         let local = self.own.as_ref().and_then(|(_, local)| local.first()).filter(|it| it.socket_directory.is_none());
         let mut is_local = false;

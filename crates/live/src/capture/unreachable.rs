@@ -3,8 +3,8 @@
 use jiff::Timestamp;
 use serde_json::json;
 
-use patrolint_formats::format_version::CAPTURE_VERSION;
 use patrolint_formats::input::RawFile;
+use patrolint_formats::stored::CAPTURE_VERSION;
 
 use crate::capture::files::{MANIFEST, pretty};
 use crate::capture::{Picture, Target, file_name};

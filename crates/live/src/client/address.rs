@@ -7,7 +7,7 @@ use std::fmt;
 
 use reqwest::Url;
 
-use crate::client::OnlineError;
+use crate::client::{FailureKind, OnlineError};
 
 /// Why a server was queried without credentials, and what to do.
 pub(crate) const WITHHELD: &str = "credentials go only to addresses that the configuration contains, or that a server reports over verified \
@@ -134,14 +134,19 @@ impl Address {
 
     /// The error that this server does not answer as it should.
     pub(crate) fn fails(&self, reason: impl Into<String>) -> OnlineError {
-        OnlineError::Server { endpoint: self.to_string(), reason: reason.into() }
+        OnlineError::of_server(self.to_string(), reason.into())
+    }
+
+    /// The error that this server has answered with one of its known messages.
+    pub(crate) fn reports(&self, message: &'static str) -> OnlineError {
+        self.fails(message).because(FailureKind::Reported(message))
     }
 
     /// The error that this server requires other credentials.
     pub(crate) fn denies(&self, reason: impl Into<String>) -> OnlineError {
         let missing =
             if self.gets_secrets { String::new() } else { format!(" (queried without credentials; {WITHHELD})") };
-        OnlineError::Denied { endpoint: self.to_string(), reason: reason.into() + &missing }
+        OnlineError::Denied { endpoint: self.to_string(), reason: reason.into() + &missing, kind: FailureKind::Other }
     }
 
     /// Whether requests are encrypted.

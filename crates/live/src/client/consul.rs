@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use patrolint_formats::dcs_server::DcsServer;
 
+use crate::client::FailureKind;
 use crate::client::http::{Answer, Http, token};
 use crate::client::settings::{Bounds, Consul as Settings, Limits};
 use crate::client::{DcsReader, Keys, OnlineError, Pending, StoredKey, server_words};
@@ -60,7 +61,9 @@ impl Consul {
                 "Permission denied; the token needs the policy read for the cluster's key_prefix, or list if \
                  acl.enable_key_list_policy is on",
             )),
-            (status, Some(message)) => Err(agent.fails(format!("HTTP status {status}: {message}"))),
+            (status, Some(message)) => {
+                Err(agent.fails(format!("HTTP status {status}: {message}")).because(FailureKind::Reported(message)))
+            }
             (status, None) => Err(agent.fails(format!("HTTP status {status}"))),
         }
     }

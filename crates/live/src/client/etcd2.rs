@@ -67,7 +67,9 @@ impl Api for Etcd2 {
             }
             (401 | 403, _) => return Err(endpoint.denies(message.unwrap_or("not allowed"))),
             (status, _) => {
-                return Err(endpoint.fails(message.map_or_else(|| format!("HTTP status {status}"), str::to_owned)));
+                return Err(
+                    message.map_or_else(|| endpoint.fails(format!("HTTP status {status}")), |it| endpoint.reports(it))
+                );
             }
         }
         keys.keys.sort_by(|one, other| one.path.cmp(&other.path));

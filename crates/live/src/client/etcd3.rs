@@ -7,9 +7,11 @@ use base64::engine::general_purpose::STANDARD;
 use reqwest::header::{AUTHORIZATION, HeaderMap};
 use serde_json::{Value, json};
 
+use crate::client::FailureKind;
 use crate::client::address::{Address, Hidden, Voucher};
 use crate::client::etcd_api::{Api, Member, NO_LEADER, ServerStatus};
 use crate::client::http::{Answer, Http, clock_ahead, token};
+use crate::client::server_words::WRONG_PASSWORD;
 use crate::client::settings::{Etcd, Limits};
 use crate::client::{Keys, OnlineError, StoredKey, etcd_servers, server_words};
 
@@ -105,8 +107,8 @@ impl Etcd3 {
         }
         match self.send(gateway, method, body).await {
             // A new token brings no more rights, and each login is an entry in etcd's Raft log.
-            Err(OnlineError::Denied { reason, .. })
-                if has_old_token && gateway.endpoint.gets_secrets() && reason != "permission denied" =>
+            Err(error @ OnlineError::Denied { .. })
+                if has_old_token && gateway.endpoint.gets_secrets() && !error.is_reported_as("permission denied") =>
             {
                 self.token.replace(None);
                 self.authenticate(gateway).await?;
@@ -130,10 +132,11 @@ impl Etcd3 {
                 Ok(())
             }
             // Not an error to Patroni either: it goes on without a token.
-            Err(OnlineError::Server { reason, .. }) if reason.contains("authentication is not enabled") => Ok(()),
-            Err(OnlineError::Server { reason, .. }) if reason.contains("authentication failed") => {
-                Err(gateway.endpoint.denies(format!("{reason} (user {})", credentials.user)))
-            }
+            Err(error) if error.is_reported_as("authentication is not enabled") => Ok(()),
+            Err(error) if error.is_reported_as(WRONG_PASSWORD) => Err(gateway
+                .endpoint
+                .denies(format!("{WRONG_PASSWORD} (user {})", credentials.user))
+                .because(error.kind())),
             Err(error) => Err(error),
         }
     }
@@ -250,26 +253,28 @@ fn decode(endpoint: &Address, answer: &Answer) -> Result<Value, OnlineError> {
     let body = body.unwrap_or_default();
     let texts = [&body["error"], &body["message"], &body["error"]["message"]];
     match texts.into_iter().filter_map(Value::as_str).find_map(server_words::message) {
-        Some(reason) if is_denial(reason) => Err(endpoint.denies(reason)),
-        Some(reason) => Err(endpoint.fails(reason)),
+        Some(message) if is_denial(message) => Err(endpoint.denies(message).because(FailureKind::Reported(message))),
+        Some(message) => Err(endpoint.reports(message)),
         None => Err(match answer.status {
-            400 if answer.body.starts_with(b"CommonName of client") => endpoint.denies(server_words::COMMON_NAME),
+            400 if answer.body.starts_with(b"CommonName of client") => {
+                endpoint.denies(server_words::COMMON_NAME).because(FailureKind::CommonName)
+            }
             401 | 403 => endpoint.denies(format!("HTTP status {}", answer.status)),
-            404 => endpoint.fails(server_words::NO_GATEWAY),
+            404 => endpoint.fails(server_words::NO_GATEWAY).because(FailureKind::NoGateway),
             421 => {
                 endpoint.denies("it refuses this host name (HTTP status 421); add the name to etcd's --host-whitelist")
             }
-            429 => endpoint.fails("too many requests"),
+            429 => endpoint.reports("too many requests"),
             status => endpoint.fails(format!("HTTP status {status}")),
         }),
     }
 }
 
 /// Whether etcd's words mean that other credentials, or more rights, are needed.
-pub(super) fn is_denial(reason: &str) -> bool {
+pub(super) fn is_denial(message: &str) -> bool {
     const DENIALS: [&str; 4] =
         ["permission denied", "invalid auth token", "user name is empty", "revision of auth store is old"];
-    DENIALS.iter().any(|denial| reason.contains(denial))
+    DENIALS.contains(&message)
 }
 
 /// Where `/lease/timetolive` is; before 3.4 it was below `/kv`.

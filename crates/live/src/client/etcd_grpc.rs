@@ -1,6 +1,6 @@
 //! etcd's API v3 through gRPC, for servers whose JSON gateway is turned off or out of reach.
 
-use etcd_client::{Certificate, Client, ConnectOptions, Error, GetOptions, Identity, TlsOptions};
+use etcd_client::{Client, ConnectOptions, Error, GetOptions, OpenSslClientConfig};
 use tokio::net::TcpStream;
 
 use crate::client::address::{Address, Voucher};
@@ -8,8 +8,9 @@ use crate::client::clock::Stopwatch;
 use crate::client::etcd_api::{Api, Member, NO_LEADER, ServerStatus};
 use crate::client::etcd3::is_denial;
 use crate::client::http::Http;
+use crate::client::server_words::WRONG_PASSWORD;
 use crate::client::settings::{Etcd, Limits, Tls};
-use crate::client::{Keys, OnlineError, StoredKey, server_words, tls};
+use crate::client::{FailureKind, Keys, OnlineError, StoredKey, server_words, tls};
 
 /// The code of gRPC for credentials that are missing or wrong.
 const UNAUTHENTICATED: i32 = 16;
@@ -47,7 +48,7 @@ impl EtcdGrpc {
         drop(connected.map_err(|error| endpoint.fails(server_words::cause(&error)))?);
         let mut options = self.options.clone();
         if endpoint.is_https() {
-            options = options.with_tls(tls_options(&self.settings.tls, endpoint)?);
+            options = options.with_openssl_tls(tls_options(&self.settings.tls, endpoint)?);
         }
         let connect = async |options| Client::connect([url.as_str().trim_end_matches('/')], Some(options)).await;
         let user = self.settings.credentials.as_ref();
@@ -59,9 +60,9 @@ impl EtcdGrpc {
             Err(Error::GRpcStatus(status)) if status.message().contains("authentication is not enabled") => {
                 connect(options).await.map_err(|error| failure(endpoint, &error))
             }
-            Err(Error::GRpcStatus(status)) if status.message().contains("authentication failed") => {
-                Err(endpoint.denies(format!("authentication failed, invalid user ID or password (user {user})")))
-            }
+            Err(Error::GRpcStatus(status)) if status.message().contains("authentication failed") => Err(endpoint
+                .denies(format!("{WRONG_PASSWORD} (user {user})"))
+                .because(FailureKind::Reported(WRONG_PASSWORD))),
             client => client.map_err(|error| failure(endpoint, &error)),
         }
     }
@@ -150,24 +151,15 @@ impl Api for EtcdGrpc {
 }
 
 /// The own certificate only for a server that may see it.
-fn tls_options(tls: &Tls, endpoint: &Address) -> Result<TlsOptions, OnlineError> {
-    if tls.insecure {
-        let reason =
-            "the gRPC client of etcd cannot skip the verification of certificates: set cacert to the authorities";
-        return Err(OnlineError::Settings(reason.to_owned()));
-    }
-    tls::use_ring();
-    let options = match &tls.authorities {
-        Some(name) => TlsOptions::new().ca_certificate(Certificate::from_pem(tls::read(name)?)),
-        None => TlsOptions::new().with_native_roots(),
-    };
-    Ok(match tls.certificate.as_ref().filter(|_| endpoint.gets_secrets()) {
-        Some(name) => {
-            let key = tls.key.as_ref().unwrap_or(name);
-            options.identity(Identity::from_pem(tls::read(name)?, tls::read(key)?))
-        }
-        None => options,
-    })
+fn tls_options(tls: &Tls, endpoint: &Address) -> Result<OpenSslClientConfig, OnlineError> {
+    let settings = if endpoint.gets_secrets() { tls } else { &tls.without_certificate() };
+    // The client has no place for our errors, which name the file that is unusable.
+    let mut configured = Ok(());
+    let options = OpenSslClientConfig::default().manually(|client| {
+        configured = tls::configure(client, settings);
+        Ok(())
+    });
+    configured.map(|()| options)
 }
 
 fn failure(endpoint: &Address, error: &Error) -> OnlineError {
@@ -179,8 +171,10 @@ fn failure(endpoint: &Address, error: &Error) -> OnlineError {
     let Error::GRpcStatus(status) = error else { return failed(server_words::cause(error)) };
     let is_denied = [UNAUTHENTICATED, PERMISSION_DENIED].contains(&(status.code() as i32));
     match server_words::message(status.message()) {
-        Some(reason) if is_denied || is_denial(reason) => endpoint.denies(reason),
-        Some(reason) => endpoint.fails(reason),
+        Some(message) if is_denied || is_denial(message) => {
+            endpoint.denies(message).because(FailureKind::Reported(message))
+        }
+        Some(message) => endpoint.reports(message),
         None if is_denied => endpoint.denies("not allowed"),
         // Of the client itself, and not of the server.
         None => failed(match std::error::Error::source(status) {

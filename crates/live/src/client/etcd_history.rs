@@ -164,7 +164,7 @@ impl Walk<'_> {
         }
         self.requests_left -= 1;
         match self.etcd.keys_at(&self.gateway, &format!("{}{name}", self.prefix), revision).await {
-            Err(OnlineError::Server { reason, .. }) if reason.contains("compacted") => {
+            Err(error) if error.is_reported_as("required revision has been compacted") => {
                 self.past.is_compacted = true;
                 Ok(None)
             }

@@ -8,8 +8,9 @@ use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 
-use patrolint_formats::dcs_server::{DcsServer, is_certificate_refusal};
+use patrolint_formats::dcs_server::DcsServer;
 
+use crate::client::FailureKind;
 use crate::client::address::{Address, Voucher};
 use crate::client::etcd_api::{Api, Member, ServerStatus};
 use crate::client::etcd_health::Metrics;
@@ -213,10 +214,11 @@ impl<A: Api> Cluster<'_, A> {
 fn is_refusal(error: &OnlineError) -> bool {
     match error {
         OnlineError::Denied { .. } => true,
-        OnlineError::Server { reason, .. } => {
-            let is_busy = reason == "too many requests";
-            is_busy || reason == "rpc not supported for learner" || is_certificate_refusal(reason)
-        }
+        OnlineError::Server { kind, .. } => matches!(
+            kind,
+            FailureKind::Reported("too many requests" | "rpc not supported for learner")
+                | FailureKind::CertificateWithheld
+        ),
         _ => false,
     }
 }

@@ -6,14 +6,16 @@ use std::error::Error;
 use std::rc::Rc;
 use std::time::Duration;
 
-use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
-use reqwest::{Client, ClientBuilder, Method, redirect};
+use reqwest::header::{ACCEPT, AUTHORIZATION, HeaderMap, HeaderName, HeaderValue, USER_AGENT};
+use reqwest::{Client, Method, Request, Response, redirect};
 use tracing::debug;
 
 use crate::client::address::{Address, Hidden, Voucher, WITHHELD};
 use crate::client::clock::Stopwatch;
+use crate::client::https::{Https, RequestError};
 use crate::client::settings::{Bounds, Credentials, Tls};
-use crate::client::{OnlineError, clock, server_words, tls};
+use crate::client::tls::TlsFailure;
+use crate::client::{FailureKind, OnlineError, clock, server_words};
 
 /// How often a request is repeated after "429 Too Many Requests".
 const RETRIES: usize = 3;
@@ -42,9 +44,9 @@ pub(crate) struct Http {
     plain: Client,
     /// For servers that get credentials: it shows the own certificate, if there is one. Without files in the settings it
     /// is made at its first use, because it reads all of the system's authorities.
-    secure: Rc<OnceCell<Result<Client, OnlineError>>>,
+    secure: Rc<OnceCell<Result<Https, OnlineError>>>,
     /// For all others, if that makes a difference.
-    client_for_others: Option<Client>,
+    client_for_others: Option<Https>,
     tls: Tls,
     bounds: Bounds,
     taken: Rc<Taken>,
@@ -57,23 +59,6 @@ struct Taken {
     values: Cell<usize>,
 }
 
-fn builder(bounds: Bounds) -> ClientBuilder {
-    Client::builder()
-        .redirect(redirect::Policy::none())
-        .no_proxy()
-        .timeout(bounds.time)
-        .connect_timeout(bounds.time)
-        .user_agent(concat!("patrolint/", env!("CARGO_PKG_VERSION")))
-}
-
-fn secure_client(tls: &Tls, bounds: Bounds, shows_certificate: bool) -> Result<Client, OnlineError> {
-    built(tls::add(tls, shows_certificate, builder(bounds))?)
-}
-
-fn built(builder: ClientBuilder) -> Result<Client, OnlineError> {
-    builder.build().map_err(|error| OnlineError::Settings(reason(&error)))
-}
-
 impl Http {
     /// With these settings of TLS.
     ///
@@ -81,13 +66,13 @@ impl Http {
     ///
     /// A file that the settings name is unusable.
     pub fn new(tls: &Tls, bounds: Bounds) -> Result<Self, OnlineError> {
-        let client_for_others = tls.certificate.as_ref().map(|_| secure_client(tls, bounds, false)).transpose()?;
+        let client_for_others = tls.certificate.as_ref().map(|_| Https::new(&tls.without_certificate())).transpose()?;
         let secure = match tls.authorities.is_some() || tls.certificate.is_some() {
-            true => OnceCell::from(Ok(secure_client(tls, bounds, true)?)),
+            true => OnceCell::from(Ok(Https::new(tls)?)),
             false => OnceCell::new(),
         };
-        tls::use_ring();
-        let plain = built(builder(bounds).tls_certs_only([]))?;
+        let plain = Client::builder().redirect(redirect::Policy::none()).no_proxy().build();
+        let plain = plain.map_err(|error| OnlineError::Settings(reason(&error)))?;
         Ok(Self { plain, secure: secure.into(), client_for_others, tls: tls.clone(), bounds, taken: Rc::default() })
     }
 
@@ -100,11 +85,12 @@ impl Http {
         Ok(Self { taken: Rc::clone(&self.taken), ..Self::new(tls, self.bounds)? })
     }
 
-    fn client(&self, address: &Address) -> Result<&Client, OnlineError> {
+    /// The client for an address with TLS; `None`: it has none.
+    fn secure_client(&self, address: &Address) -> Result<Option<&Https>, OnlineError> {
         match &self.client_for_others {
-            _ if !address.is_https() => Ok(&self.plain),
-            Some(client) if !address.gets_secrets() => Ok(client),
-            _ => self.secure.get_or_init(|| secure_client(&self.tls, self.bounds, true)).as_ref().map_err(Clone::clone),
+            _ if !address.is_https() => Ok(None),
+            Some(client) if !address.gets_secrets() => Ok(Some(client)),
+            _ => self.secure.get_or_init(|| Https::new(&self.tls)).as_ref().map(Some).map_err(Clone::clone),
         }
     }
 
@@ -169,41 +155,63 @@ impl Http {
         &self,
         method: Method,
         address: &Address,
-        headers: HeaderMap,
+        mut headers: HeaderMap,
         body: Option<String>,
     ) -> Result<Answer, OnlineError> {
         let url = address.url().ok_or_else(|| OnlineError::Settings("its address is not a URL".to_owned()))?;
-        let client = self.client(address)?;
-        let watch = Stopwatch::start();
-        let failed = |error: reqwest::Error| match error.is_timeout() {
-            true => OnlineError::no_answer(address, self.bounds.time),
-            false if self.withholds_certificate(address) => {
-                address.fails(format!("{} (queried without the client certificate; {WITHHELD})", reason(&error)))
-            }
-            false => address.fails(reason(&error)),
-        };
         // The query is left out, because it can contain a token.
         let asked = format!("{method} {address}{}", url.path());
         debug!(target: "patrolint::input", "asking {asked}, {} credentials", if address.gets_secrets() { "trusted with" } else { "without" });
-        let request = client.request(method, url.clone()).headers(headers);
+        headers.insert(ACCEPT, HeaderValue::from_static("*/*"));
+        headers.insert(USER_AGENT, HeaderValue::from_static(concat!("patrolint/", env!("CARGO_PKG_VERSION"))));
+        let request = self.plain.request(method, url.clone()).headers(headers);
         let request = match body {
             Some(body) => request.body(body),
             None => request,
         };
-        let mut response = request
-            .send()
-            .await
-            .map_err(failed)
-            .inspect_err(|error| debug!(target: "patrolint::input", "{asked} failed: {error}"))?;
+        let request = request.build().map_err(|error| address.fails(reason(&error)))?;
+        let answer = tokio::time::timeout(self.bounds.time, self.exchange(address, request)).await;
+        let answer = answer.unwrap_or_else(|_| Err(OnlineError::no_answer(address, self.bounds.time)));
+        match &answer {
+            Ok(Answer { status, body, latency_ms, .. }) => {
+                debug!(target: "patrolint::input", "{asked} answered {status} with {} bytes in {latency_ms} ms", body.len());
+            }
+            Err(error) => debug!(target: "patrolint::input", "{asked} failed: {error}"),
+        }
+        answer
+    }
+
+    /// Sends a request and reads the whole answer, without a time limit.
+    async fn exchange(&self, address: &Address, request: Request) -> Result<Answer, OnlineError> {
+        let secure_client = self.secure_client(address)?;
+        let watch = Stopwatch::start();
+        let response: Result<Response, RequestError> = match secure_client {
+            Some(client) => client.execute(request).await,
+            None => self.plain.execute(request).await.map_err(Into::into),
+        };
+        let mut response = response.map_err(|error| self.failure(address, error.as_ref()))?;
         let (status, headers) = (response.status().as_u16(), response.headers().clone());
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        while let Some(chunk) = response.chunk().await.map_err(|error| self.failure(address, &error))? {
             self.add(&mut body, &chunk, address)?;
         }
         self.count_values(&body, address)?;
-        debug!(target: "patrolint::input", "{asked} answered {status} with {} bytes in {} ms", body.len(), watch.milliseconds());
         let voucher = address.voucher(address.is_https() && self.tls.proves_servers());
         Ok(Answer { status, headers, body, latency_ms: watch.milliseconds(), voucher })
+    }
+
+    fn failure(&self, address: &Address, error: &(dyn Error + 'static)) -> OnlineError {
+        let is_withheld = self.withholds_certificate(address);
+        let kind = match (address.is_https() && TlsFailure::may_want_certificate(error), is_withheld) {
+            (true, true) => FailureKind::CertificateWithheld,
+            (true, false) => FailureKind::MayWantCertificate,
+            (false, _) => FailureKind::Other,
+        };
+        let mut reason = reason(error);
+        if is_withheld {
+            reason.push_str(&format!(" (queried without the client certificate; {WITHHELD})"));
+        }
+        address.fails(reason).because(kind)
     }
 
     /// Adds a part to the body of an answer, if the bounds allow it.
@@ -286,11 +294,8 @@ pub(crate) fn clock_ahead(answer: &Answer) -> Option<i64> {
 }
 
 /// Why a request failed; never the URL.
-fn reason(error: &reqwest::Error) -> String {
-    match error.source() {
-        None => "the request cannot be sent".to_owned(),
-        Some(cause) => server_words::cause(cause),
-    }
+fn reason(error: &(dyn Error + 'static)) -> String {
+    error.source().map_or_else(|| "the request cannot be sent".to_owned(), server_words::cause)
 }
 
 #[cfg(test)]

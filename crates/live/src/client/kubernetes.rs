@@ -23,7 +23,7 @@ use patrolint_formats::dcs_server::DcsServer;
 use crate::client::address::{Address, Voucher};
 use crate::client::clock::Stopwatch;
 use crate::client::settings::{Kubernetes as Settings, Limits};
-use crate::client::{OnlineError, clock, server_words, tls};
+use crate::client::{FailureKind, OnlineError, clock, server_words, tls};
 
 /// The context of a kubeconfig if the configuration names none.
 ///
@@ -37,8 +37,8 @@ const POD_AUTHORITIES: &str = "/var/run/secrets/kubernetes.io/serviceaccount/ca.
 /// The shortest wait before a request is repeated.
 const RETRY_WAIT: Duration = Duration::from_millis(500);
 
-/// What the API does not allow; the kind of object follows.
-const FORBIDDEN: &str = "its user may not list";
+/// Status 403.
+const FORBIDDEN: FailureKind = FailureKind::Reported("Forbidden");
 
 const LOST_ETCD: &str = "the API server cannot use its etcd (see `kubectl get --raw /readyz`)";
 
@@ -85,7 +85,6 @@ struct Answer {
 impl Kubernetes {
     /// Sends no request yet.
     pub fn new(settings: &Settings, limits: Limits) -> Self {
-        tls::use_ring();
         Self {
             settings: settings.clone(),
             limits,
@@ -178,12 +177,12 @@ impl Kubernetes {
         let path = format!("/api/v1/namespaces/{}/{kind}", self.settings.namespace);
         let answer = self.get(path, parameters).await;
         answer.map_err(|error| match error {
-            OnlineError::Denied { endpoint, reason } if reason == FORBIDDEN => {
+            OnlineError::Denied { endpoint, reason, kind: FORBIDDEN } => {
                 let namespace = &self.settings.namespace;
                 let reason = format!(
                     "{reason} {kind} in the namespace {namespace}; grant it the verb list on {kind}, and check with `kubectl auth can-i list {kind} -n {namespace}`"
                 );
-                OnlineError::Denied { endpoint, reason }
+                OnlineError::Denied { endpoint, reason, kind: FORBIDDEN }
             }
             error => error,
         })
@@ -198,7 +197,7 @@ impl Kubernetes {
                 Err(address
                     .denies("Unauthorized: the API does not accept the credentials of the kubeconfig or the pod"))
             }
-            403 => Err(address.denies(FORBIDDEN)),
+            403 => Err(address.denies("its user may not list").because(FORBIDDEN)),
             status => Err(address.fails(match server_words::message(&answer.text) {
                 Some(message) => format!("HTTP status {status}: {message}"),
                 None => format!("HTTP status {status}"),
@@ -250,6 +249,13 @@ impl Kubernetes {
         config.accept_invalid_certs |= self.settings.insecure;
         // The client's own repetitions would hide why there is no answer.
         config.default_retry = false;
+        // With OpenSSL, the client reads neither a file of authorities nor those of the system.
+        if config.root_cert.is_none() {
+            config.root_cert = Some(tls::authorities_in_der(config.root_cert_file.as_deref())?);
+        }
+        // It would also compare the certificate with an IPv6 address in its brackets.
+        let ipv6 = config.cluster_url.host().and_then(|host| host.strip_prefix('[')?.strip_suffix(']'));
+        config.tls_server_name = config.tls_server_name.take().or(ipv6.map(str::to_owned));
         let address = Address::configured(&config.cluster_url.to_string());
         let voucher = address.voucher(address.is_https() && !config.accept_invalid_certs);
         let client = client(config).await?;
@@ -320,8 +326,6 @@ fn as_pod(settings: &Settings) -> Option<Result<Config, String>> {
         return Some(Err("KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT are not an address".to_owned()));
     };
     let mut config = Config::new(url);
-    // Without a list the client loads the system's authorities, which a container may not have.
-    config.root_cert = Some(Vec::new());
     config.root_cert_file = Some(authorities.into());
     config.auth_info.token_file = Some(POD_TOKEN.to_owned());
     Some(Ok(config))

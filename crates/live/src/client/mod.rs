@@ -18,6 +18,7 @@ pub(crate) mod etcd_history;
 mod etcd_servers;
 pub(crate) mod haproxy;
 pub mod http;
+mod https;
 pub(crate) mod journal;
 #[cfg(feature = "kubernetes")]
 pub mod kubernetes;
@@ -30,7 +31,7 @@ pub mod server_words;
 pub mod settings;
 pub mod ssh;
 pub mod standard_input;
-pub mod tls;
+pub(crate) mod tls;
 #[cfg(feature = "zookeeper")]
 mod zookeeper;
 
@@ -94,9 +95,8 @@ impl Keys {
     ///
     /// The bound that they exceed. None is left out, because what is missing here is missing in the DCS.
     pub fn within(self, limits: Limits) -> Result<Self, OnlineError> {
-        let exceeded = |what: String| {
-            Err(OnlineError::Server { endpoint: self.endpoint.clone(), reason: format!("its answer contains {what}") })
-        };
+        let exceeded =
+            |what: String| Err(OnlineError::of_server(self.endpoint.clone(), format!("its answer contains {what}")));
         if limits.keys < self.keys.len() {
             return exceeded(format!("more than {} keys", limits.keys));
         }
@@ -155,6 +155,8 @@ pub enum OnlineError {
         endpoint: String,
         /// The cause in words.
         reason: String,
+        /// The cause, for the code that reacts to it.
+        kind: FailureKind,
     },
     /// None of several servers does.
     #[error("none of {} servers responds: {}", .0.len(), .0.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))]
@@ -166,10 +168,65 @@ pub enum OnlineError {
         endpoint: String,
         /// In its own words.
         reason: String,
+        /// The cause, for the code that reacts to it.
+        kind: FailureKind,
     },
 }
 
+/// The failures of a server to which a client reacts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FailureKind {
+    /// The server has answered with this message of its own, which [`server_words::message`] knows.
+    Reported(&'static str),
+    /// etcd has no JSON gateway.
+    NoGateway,
+    /// etcd's gateway refuses a client certificate with a common name.
+    CommonName,
+    /// The server has ended the TLS connection, as it does if it misses a client certificate.
+    MayWantCertificate,
+    /// The same happened while the own certificate was withheld from it. So the server runs.
+    CertificateWithheld,
+    /// Any other failure.
+    Other,
+}
+
+impl FailureKind {
+    /// Whether a client certificate could help.
+    pub(crate) fn may_want_certificate(self) -> bool {
+        matches!(self, Self::MayWantCertificate | Self::CertificateWithheld)
+    }
+}
+
 impl OnlineError {
+    /// The error that the server at this URL does not answer as it should.
+    pub(crate) fn of_server(endpoint: String, reason: String) -> Self {
+        Self::Server { endpoint, reason, kind: FailureKind::Other }
+    }
+
+    /// Gives the failure of a server its kind.
+    pub(crate) fn because(mut self, cause: FailureKind) -> Self {
+        if let Self::Server { kind, .. } | Self::Denied { kind, .. } = &mut self {
+            *kind = cause;
+        }
+        self
+    }
+
+    /// Of several servers, the first known cause counts.
+    pub(crate) fn kind(&self) -> FailureKind {
+        match self {
+            Self::Server { kind, .. } | Self::Denied { kind, .. } => *kind,
+            Self::NoServer(errors) => {
+                errors.iter().map(Self::kind).find(|kind| *kind != FailureKind::Other).unwrap_or(FailureKind::Other)
+            }
+            _ => FailureKind::Other,
+        }
+    }
+
+    /// Whether the server has answered with this message.
+    pub(crate) fn is_reported_as(&self, message: &'static str) -> bool {
+        self.kind() == FailureKind::Reported(message)
+    }
+
     /// What went wrong, without the address.
     pub(crate) fn reason(&self) -> String {
         match self {

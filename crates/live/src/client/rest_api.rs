@@ -4,10 +4,10 @@ use std::cell::OnceCell;
 
 use reqwest::header::HeaderMap;
 
+use crate::client::OnlineError;
 use crate::client::address::Address;
 use crate::client::http::{Answer, Http};
 use crate::client::settings::{Limits, Tls};
-use crate::client::{OnlineError, tls};
 
 /// The first release that does not use `restapi.certfile` as a client certificate.
 const WITHOUT_FALLBACK: [u32; 2] = [3, 1];
@@ -48,9 +48,7 @@ impl Members {
     pub async fn get(&self, api_url: &Address, path: Option<&str>) -> Result<Answer, OnlineError> {
         let address = path.map_or_else(|| api_url.clone(), |path| api_url.at(path));
         let answer = match self.http.get(&address, HeaderMap::new()).await {
-            Err(error) if address.is_https() && tls::may_want_certificate(&error.to_string()) => {
-                self.get_with_fallback(&address, error).await?
-            }
+            Err(error) if error.kind().may_want_certificate() => self.get_with_fallback(&address, error).await?,
             answer => answer?,
         };
         match answer.status {

@@ -5,6 +5,9 @@
 use std::collections::BTreeSet;
 use std::error::Error;
 
+use crate::client::FailureKind;
+use crate::client::tls::TlsFailure;
+
 /// Why etcd's gateway refuses a client certificate.
 ///
 /// Source: etcd, server/embed/serve.go, `accessController.ServeHTTP`, 3.5.30.
@@ -15,12 +18,15 @@ pub(crate) const COMMON_NAME: &str = "etcd has users, so its JSON gateway refuse
 pub(crate) const NO_GATEWAY: &str = "its JSON gateway is off (HTTP status 404); set enable-grpc-gateway: true in etcd's configuration, or \
                               read etcd with --grpc";
 
+/// What etcd answers to a login that it refuses.
+pub(crate) const WRONG_PASSWORD: &str = "authentication failed, invalid user ID or password";
+
 /// Messages by which etcd and Consul explain a failure. Of two that fit, the first one counts.
 ///
 /// Source: etcd, api/v3rpc/rpctypes/error.go and server/etcdserver/api/v2error/error.go, 3.5; Consul, acl/errors.go and
 /// agent/structs/errors.go, 1.21.
 const MESSAGES: [&str; 40] = [
-    "authentication failed, invalid user ID or password",
+    WRONG_PASSWORD,
     "authentication is not enabled",
     "user name is empty",
     "permission denied",
@@ -82,16 +88,14 @@ pub(crate) fn alarms<'a>(errors: impl Iterator<Item = &'a str>) -> Vec<String> {
 }
 
 /// What to do about a DCS that cannot be read for this reason.
-pub(crate) fn advice(reason: &str) -> &'static str {
-    if reason.contains(COMMON_NAME) {
-        "Patroni fails in the same way; see patrolint explain PTD320"
-    } else if reason.contains(NO_GATEWAY) {
-        "Patroni fails in the same way; see patrolint explain PTD314"
-    } else if ["permission denied", "user name is empty", "authentication failed"].iter().any(|it| reason.contains(it))
-    {
-        "check the credentials in the configuration, and whether they may read the cluster's keys"
-    } else {
-        "check the address, and whether this host can reach it"
+pub(crate) fn advice(kind: FailureKind) -> &'static str {
+    match kind {
+        FailureKind::CommonName => "Patroni fails in the same way; see patrolint explain PTD320",
+        FailureKind::NoGateway => "Patroni fails in the same way; see patrolint explain PTD314",
+        FailureKind::Reported("permission denied" | "user name is empty" | WRONG_PASSWORD) => {
+            "check the credentials in the configuration, and whether they may read the cluster's keys"
+        }
+        _ => "check the address, and whether this host can reach it",
     }
 }
 
@@ -114,8 +118,8 @@ pub(crate) fn session(text: &str) -> Option<String> {
 
 /// The innermost cause of a client's error, which is what people can act on; never the URL.
 pub(crate) fn cause(error: &(dyn Error + 'static)) -> String {
-    if let Some(explanation) = super::tls::explain(error) {
-        return explanation;
+    if let Some(failure) = TlsFailure::find(error) {
+        return failure.to_string();
     }
     let mut innermost = error;
     while let Some(source) = innermost.source() {

@@ -34,9 +34,16 @@ pub struct Tls {
     pub(crate) insecure: bool,
     /// Whether the name in the certificate does not matter.
     pub(crate) any_name: bool,
+    /// Whether a chain must end at a root, as for libpq. Since Python 3.13, Patroni accepts any authority of its settings.
+    pub(crate) needs_root: bool,
 }
 
 impl Tls {
+    /// The settings for a server that may not see the own certificate.
+    pub(crate) fn without_certificate(&self) -> Self {
+        Self { certificate: None, ..self.clone() }
+    }
+
     /// Whether a server that is connected has proved that it is the one of its address.
     pub(crate) fn proves_servers(&self) -> bool {
         !self.insecure && !self.any_name

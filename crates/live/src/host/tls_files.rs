@@ -4,11 +4,10 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer};
+use openssl::x509::X509;
 use serde_json::{Value, json};
 
-use crate::client::certificate;
+use crate::client::{certificate, tls};
 use crate::host::node::{Node, SectionResult, read_text};
 use crate::host::permissions::{Need, Problem, Usability, examine};
 use crate::host::postgresql_conf::Parameters;
@@ -103,8 +102,9 @@ fn own_certificate(node: &Node, program: &str, file: &NamedFile, key: &NamedFile
     let (mut entry, certificates) = file.certificates(node, program);
     let Some(own) = certificates.first() else { return entry };
     entry["not_after"] = json!(certificate::not_after(own));
-    let key = read_text(&key.path).ok().and_then(|text| PrivateKeyDer::from_pem_slice(text.as_bytes()).ok());
-    if entry["problem"].is_null() && key.and_then(|key| certificate::is_for_key(own, &key)) == Some(false) {
+    let key = read_text(&key.path).ok().and_then(|text| tls::read_key(text.as_bytes(), None).ok());
+    let is_other_key = key.zip(own.public_key().ok()).is_some_and(|(key, certified)| !certified.public_eq(&key));
+    if entry["problem"].is_null() && is_other_key {
         entry["problem"] = json!("other_key");
     }
     entry
@@ -113,7 +113,7 @@ fn own_certificate(node: &Node, program: &str, file: &NamedFile, key: &NamedFile
 /// A bundle keeps old authorities beside their successors, so it is usable until the last one expires.
 fn authorities(node: &Node, program: &str, file: &NamedFile) -> Value {
     let (mut entry, certificates) = file.certificates(node, program);
-    entry["not_after"] = json!(certificates.iter().filter_map(|der| certificate::not_after(der)).max());
+    entry["not_after"] = json!(certificates.iter().filter_map(|authority| certificate::not_after(authority)).max());
     entry
 }
 
@@ -125,13 +125,13 @@ impl NamedFile {
         entry
     }
 
-    fn certificates(&self, node: &Node, program: &str) -> (Value, Vec<CertificateDer<'static>>) {
+    fn certificates(&self, node: &Node, program: &str) -> (Value, Vec<X509>) {
         let usability = examine(&node.account, &self.path, Need::Read);
         let Ok(text) = read_text(&self.path) else {
             return (self.entry(node, program, &usability.and_then(|| Usability::Unknown)), Vec::new());
         };
         let mut entry = self.entry(node, program, &usability);
-        let certificates: Vec<_> = CertificateDer::pem_slice_iter(text.as_bytes()).flatten().collect();
+        let certificates = X509::stack_from_pem(text.as_bytes()).unwrap_or_default();
         // OpenSSL also reads a form of its own, TRUSTED CERTIFICATE.
         if usability == Usability::Usable && certificates.is_empty() && !text.contains("END TRUSTED CERTIFICATE") {
             entry["problem"] = json!("malformed");

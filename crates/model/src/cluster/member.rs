@@ -1,7 +1,7 @@
 //! Members and their tags.
 
 use crate::behaviour::{Behaviour, Behaviours};
-use crate::cluster::{Raised, site_in};
+use crate::cluster::{MemberRole, PostgresState, Raised, ReplicationState, site_in};
 use crate::syntax::python;
 use crate::syntax::tree::{Mapping, Node, Value};
 
@@ -18,26 +18,30 @@ pub struct Member {
     pub tags: Result<Tags, Raised>,
     /// `site`, which members publish since 5.0.0.
     pub site: Option<String>,
-    /// `role`, as written.
-    pub role: Option<String>,
-    /// `state`, as written.
-    pub state: Option<String>,
+    /// `role`
+    pub role: Option<MemberRole>,
+    /// `state`
+    pub state: Option<PostgresState>,
     /// `xlog_location`: WAL position in bytes (received or replayed, whichever is ahead, on a replica).
     pub lsn: Option<i128>,
     /// `timeline`
     pub timeline: Option<i128>,
-    /// `replication_state`, as written (`streaming`, `in archive recovery`).
-    pub replication_state: Option<String>,
+    /// `replication_state`
+    pub replication_state: Option<ReplicationState>,
     /// What every look at the key raises in releases before 2.1.0, when its value is JSON but no object.
     pub shapeless: Option<Raised>,
 }
 
 impl Member {
+    /// Source: patroni/dcs/__init__.py, `Member.is_running`, 4.1.5.
+    pub fn is_running(&self) -> bool {
+        self.state == Some(PostgresState::Running)
+    }
+
     /// Reads the key's value as a release with `behaviours` does; what is not JSON or no object counts as an empty object.
     pub fn load(name: &str, text: &str, json: Option<&Node>, behaviours: Behaviours) -> Self {
         let empty = Mapping::default();
         let data = json.and_then(Node::as_mapping).unwrap_or(&empty);
-        let string = |name: &str| data.get(name).and_then(Node::as_str).map(str::to_owned);
         let int = |name: &str| data.get(name).and_then(|node| python::parse_int(&node.value, None));
         let shapeless = json
             .filter(|json| !behaviours.has(Behaviour::ShapelessMemberIsEmpty) && json.as_mapping().is_none())
@@ -51,11 +55,11 @@ impl Member {
             api_url: api_url.filter(|url| !url.is_empty()),
             tags: shapeless.clone().map_or_else(|| Tags::read(data.get("tags"), behaviours), Err),
             site: site_in(data.get("site")),
-            role: string("role"),
-            state: string("state"),
+            role: json.and_then(MemberRole::of),
+            state: json.and_then(PostgresState::of),
             lsn: int("xlog_location"),
             timeline: int("timeline"),
-            replication_state: string("replication_state"),
+            replication_state: json.and_then(ReplicationState::of),
             shapeless,
         }
     }
@@ -191,9 +195,4 @@ impl Tags {
         }
         self
     }
-}
-
-/// Whether a member with this role, as a table or `GET /cluster` writes it, has the leader key.
-pub fn is_leader_role(role: &str) -> bool {
-    matches!(&*role.to_lowercase().replace(' ', "_"), "leader" | "standby_leader" | "promoted" | "master" | "primary")
 }

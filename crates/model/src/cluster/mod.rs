@@ -6,7 +6,9 @@ mod failover_key;
 mod local;
 mod member;
 mod members;
+mod role;
 mod slot_name;
+mod state;
 mod status;
 mod sync_state;
 
@@ -14,10 +16,11 @@ pub use crate::cluster::answers::Answers;
 pub(crate) use crate::cluster::api_address::ApiAddress;
 pub use crate::cluster::failover_key::{FailoverKey, ScheduledAt, ScheduledMoment};
 pub use crate::cluster::local::LocalState;
-pub use crate::cluster::member::is_leader_role;
 pub use crate::cluster::member::{Member, Restriction, Tags};
 pub use crate::cluster::members::{Members, WayUp};
+pub use crate::cluster::role::MemberRole;
 pub use crate::cluster::slot_name::slot_name_from_member_name;
+pub use crate::cluster::state::{PostgresState, ReplicationState};
 pub use crate::cluster::status::{Limitation, MemberStatus, ReportedTimeline, Silence};
 pub use crate::cluster::sync_state::{SyncKey, SyncState};
 

@@ -1,7 +1,7 @@
 //! What a member's REST API reports.
 
 use crate::behaviour::{Behaviour, Behaviours};
-use crate::cluster::{Raised, Tags, site_in};
+use crate::cluster::{MemberRole, PostgresState, Raised, Tags, site_in};
 use crate::syntax::python;
 use crate::syntax::tree::{Mapping, Node, Value};
 
@@ -48,7 +48,7 @@ pub enum Silence {
     /// The answer lacks the role.
     NoRole,
     /// The answer has no WAL position: PostgreSQL is not running, but in this state, if one is reported.
-    NotRunning(Option<String>),
+    NotRunning(Option<PostgresState>),
     /// The WAL position is not a number.
     OddPosition,
     /// Its PostgreSQL has been shut down for a switchover or failover.
@@ -62,7 +62,7 @@ impl Silence {
     ///
     /// Source: patroni/api.py, `RestApiHandler.get_postgresql_status`, 2.0.0 to 4.1.5.
     pub fn is_failed_query(&self) -> bool {
-        matches!(self, Self::NotRunning(Some(state)) if state == "unknown")
+        matches!(self, Self::NotRunning(Some(PostgresState::Unknown)))
     }
 }
 
@@ -122,11 +122,11 @@ impl MemberStatus {
         if by_role && role.is_none() {
             return Self::Unreachable(Silence::NoRole);
         }
-        let role = role.and_then(Node::as_str);
-        let role_is_primary = matches!(role, Some("master" | "primary"));
+        let role = role.and_then(Node::as_str).map(MemberRole::named);
+        let role_is_primary = role.as_ref().is_some_and(MemberRole::is_primary);
         let no_position = || {
             let state = data.get("state").and_then(Node::as_str);
-            Self::Unreachable(Silence::NotRunning(state.map(str::to_owned)))
+            Self::Unreachable(Silence::NotRunning(state.map(PostgresState::named)))
         };
         let wal = match data.get("wal") {
             _ if by_role => data.get("xlog"),
@@ -135,12 +135,12 @@ impl MemberStatus {
         };
         let wal = match wal.map(|node| &node.value) {
             Some(Value::Mapping(wal)) => Some(wal),
-            _ if by_role && role == Some("master") => None,
+            _ if by_role && role == Some(MemberRole::Master) => None,
             _ => return no_position(),
         };
         let has_location = wal.and_then(|wal| wal.get("location")).is_some_and(|node| python::truthy(&node.value));
         let in_recovery = match (by_role, misreads_role) {
-            (true, _) => role != Some("master"),
+            (true, _) => role != Some(MemberRole::Master),
             (false, true) => !has_location || role_is_primary,
             (false, false) => !(has_location || by_either && role_is_primary),
         };

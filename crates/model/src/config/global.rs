@@ -109,12 +109,7 @@ impl GlobalConfig {
         let mode = |name: &str| value(name).and_then(python::parse_bool).unwrap_or(false);
         let int =
             |name: &str, default: i128| value(name).and_then(|value| python::parse_int(value, None)).unwrap_or(default);
-        let standby_cluster = match value("standby_cluster") {
-            Some(Value::Mapping(standby)) => ["host", "port", "restore_command"]
-                .iter()
-                .any(|name| standby.get(name).is_some_and(|node| python::truthy(&node.value))),
-            _ => false,
-        };
+        let standby_cluster = config.is_some_and(Self::is_standby_cluster);
         let quorum_commit_mode = behaviours.has(Behaviour::QuorumCommit)
             && value("synchronous_mode").is_some_and(|value| python::str(value).to_lowercase() == "quorum");
         let merged = dynamic_settings(config, behaviours);
@@ -170,6 +165,14 @@ impl GlobalConfig {
         }
     }
 
+    /// Whether this dynamic configuration makes a standby cluster. It is the field `standby_cluster`, without reading all others.
+    pub fn is_standby_cluster(config: &Mapping) -> bool {
+        let section = config.get("standby_cluster");
+        names_source(|name| {
+            section.and_then(|section| section.get(name)).is_some_and(|node| python::truthy(&node.value))
+        })
+    }
+
     /// For how many seconds, at least and at most, `primary_race_backoff` puts off a leader race without a named candidate once the
     /// leader sends no more WAL. A replica always lets `loop_wait` pass, and may notice that only in the loop after the next.
     ///
@@ -207,6 +210,13 @@ impl GlobalConfig {
             ("failsafe_mode", Value::Bool(self.failsafe_mode), off()),
         ]
     }
+}
+
+/// Whether the section `standby_cluster` names a source. With other keys alone, Patroni runs a primary cluster.
+///
+/// Source: patroni/global_config.py, `GlobalConfig.is_standby_cluster`, 4.1.5.
+pub(crate) fn names_source(is_set: impl Fn(&str) -> bool) -> bool {
+    ["host", "port", "restore_command"].into_iter().any(is_set)
 }
 
 #[cfg(test)]

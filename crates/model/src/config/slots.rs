@@ -17,6 +17,8 @@ pub struct SlotSettings {
     pub use_slots: Result<bool, NotMapping>,
     /// The names of the permanent logical slots.
     pub logical: Result<Vec<String>, NotMapping>,
+    /// The names of all permanent slots.
+    pub permanent: Vec<String>,
     /// `member_slots_ttl` is not 0: the slots of absent members are kept for some time.
     pub keeps_member_slots: bool,
 }
@@ -35,9 +37,15 @@ impl SlotSettings {
     pub(crate) fn read(config: &Mapping, behaviours: Behaviours) -> Self {
         let value = |name: &str| config.get(name).map(|node| &node.value);
         let ttl = value("member_slots_ttl").and_then(|ttl| python::parse_int(ttl, Some("s")));
+        let slots = permanent(config);
+        let logical = |slots: &Vec<(&str, &Value)>| {
+            let logical = slots.iter().filter(|(name, slot)| is_slot_name(name) && is_logical(slot));
+            logical.map(|(name, _)| (*name).to_owned()).collect()
+        };
         Self {
             use_slots: use_slots(value("postgresql"), behaviours),
-            logical: permanent(config),
+            logical: slots.as_ref().map(logical).map_err(Clone::clone),
+            permanent: slots.iter().flatten().map(|(name, _)| (*name).to_owned()).collect(),
             keeps_member_slots: 0 < ttl.unwrap_or(DEFAULT_MEMBER_SLOTS_TTL),
         }
     }
@@ -60,7 +68,7 @@ fn use_slots(section: Option<&Value>, behaviours: Behaviours) -> Result<bool, No
 }
 
 /// The first of three settings that is not empty counts.
-fn permanent(config: &Mapping) -> Result<Vec<String>, NotMapping> {
+fn permanent(config: &Mapping) -> Result<Vec<(&str, &Value)>, NotMapping> {
     let names = ["permanent_replication_slots", "permanent_slots", "slots"];
     let mut given = names.iter().filter_map(|name| Some((*name, &config.get(name)?.value)));
     let slots = match given.find(|(_, value)| python::truthy(value)) {
@@ -68,8 +76,7 @@ fn permanent(config: &Mapping) -> Result<Vec<String>, NotMapping> {
         Some((_, Value::Mapping(slots))) => slots,
         Some((setting, other)) => return Err(NotMapping { setting, raised: Raised::no_attribute(other, "items") }),
     };
-    let named = slots.entries.iter().filter_map(|entry| Some((entry.key.as_str()?, &entry.value.value)));
-    Ok(named.filter(|(name, slot)| is_slot_name(name) && is_logical(slot)).map(|(name, _)| name.to_owned()).collect())
+    Ok(slots.entries.iter().filter_map(|entry| Some((entry.key.as_str()?, &entry.value.value))).collect())
 }
 
 /// Whether PostgreSQL takes the name.

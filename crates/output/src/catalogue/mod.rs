@@ -111,13 +111,3 @@ pub struct Document {
 pub(crate) fn json(entries: &[CatalogueEntry]) -> Document {
     Document { schema_version: SCHEMA_VERSION, rules: entries.to_vec() }
 }
-
-impl Document {
-    pub(crate) fn downgrade(&mut self) {
-        self.schema_version = 1;
-        for rule in &mut self.rules {
-            // A severity here can be `warning or note`.
-            rule.severity = rule.severity.replace("note", "info");
-        }
-    }
-}

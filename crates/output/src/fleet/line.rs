@@ -220,7 +220,7 @@ impl Subject<'_> {
                 ..written()
             };
             written.problems.extend(snapshot.problems.iter().map(ToString::to_string));
-            let gaps = assessed.iter().flat_map(|(coverage, _)| coverage.gaps.iter().skip(snapshot.problems.len()));
+            let gaps = assessed.iter().flat_map(|(coverage, _)| coverage.gaps().iter().skip(snapshot.problems.len()));
             written.problems.extend(gaps.map(words::gap));
             written.problems.dedup();
             serde_json::to_writer(&mut json, &written).expect("its keys are texts, and memory can be written");

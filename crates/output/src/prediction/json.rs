@@ -295,7 +295,7 @@ pub(crate) fn document(report: &Report, is_withheld: bool) -> Document<'_> {
             .iter()
             .map(|way| WayDocument {
                 what: ways_words::what(way),
-                command: ways_words::command(&way.measure, &prediction.target),
+                command: ways_words::command(&way.measure, &prediction.target).map(String::from),
                 rollback: ways_words::rollback(way),
                 outcome: ways_words::way(way),
                 winners: &way.winners,

@@ -95,10 +95,9 @@ impl Text<'_> {
     /// Some findings only send the reader to the answer that they are part of.
     fn without_circular_help(&self, finding: &VoidedGuarantee) -> VoidedGuarantee {
         let mut finding = finding.clone();
-        if matches!(self.prediction.question, Question::Crash { .. }) {
-            Arc::make_mut(&mut finding.problem)
-                .help
-                .take_if(|help| help.trim_end().ends_with("patrolint predict crash"));
+        let leads_here = matches!(&finding.command_lines[..], [line] if line[..] == *"patrolint predict crash");
+        if leads_here && matches!(self.prediction.question, Question::Crash { .. }) {
+            Arc::make_mut(&mut finding.problem).help = None;
         }
         finding
     }

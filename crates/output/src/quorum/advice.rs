@@ -132,7 +132,8 @@ fn next_step(report: &QuorumReport<'_>) -> Suggestion {
         let mode = CrossSiteMode::PreferRemote;
         Suggestion {
             action: "Add a member in a third site, or let the standbys in the leader's site step in.".to_owned(),
-            command: ways::command(&Measure::Set(SupposedSetting::CrossSite(mode)), &report.situation.world.target),
+            command: ways::command(&Measure::Set(SupposedSetting::CrossSite(mode)), &report.situation.world.target)
+                .map(String::from),
             effects: Vec::from_iter(sites::cost_of(mode).map(|cost| format!("Cost: {cost}."))),
         }
     } else if !vital_sites(report, margins).is_empty() {
@@ -159,12 +160,12 @@ fn keep_remote_standby(report: &QuorumReport<'_>) -> Suggestion {
     let measure = Measure::Set(SupposedSetting::CrossSite(CrossSiteMode::PreferRemote));
     Suggestion {
         action: GOAL.to_owned(),
-        command: ways::command(&measure, &situation.world.target),
+        command: ways::command(&measure, &situation.world.target).map(String::from),
         effects: vec![COST.to_owned()],
     }
 }
 
 fn watch(report: &QuorumReport<'_>, action: &str) -> Suggestion {
     let command = report.situation.world.target.patronictl("list", "");
-    Suggestion { command: Some(command), ..Suggestion::plain(action) }
+    Suggestion { command: Some(command.into()), ..Suggestion::plain(action) }
 }

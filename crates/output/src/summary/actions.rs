@@ -82,7 +82,7 @@ fn help_steps(help: &str) -> Vec<(String, Option<String>)> {
 
 fn of_missing_input(summary: &Summary<'_>) -> Option<ActionItem> {
     let is_unknown = summary.status.is_some_and(|status| status.state() == State::Unknown);
-    let problem = match summary.coverage.gaps.first() {
+    let problem = match summary.coverage.gaps().first() {
         Some(gap) if gap.is_inconclusive() => format!("Left open by {}", coverage::words::gap(gap)),
         Some(gap) => format!("Not understood: {}", coverage::words::gap(gap)),
         None if is_unknown => "The input does not show the full state of the cluster.".to_owned(),

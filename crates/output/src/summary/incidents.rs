@@ -5,10 +5,12 @@ use patrolint_answer::document::palette::Tone;
 use patrolint_formats::log::Stamp;
 use patrolint_incidents::diagnosis::chain::{ChainLink, Explanation, LinkStrength, is_success};
 use patrolint_incidents::diagnosis::leader_change::cause::Cause;
+use patrolint_incidents::diagnosis::outcome;
 use patrolint_incidents::diagnosis::report::{Report, repeats_a_finding};
 use patrolint_incidents::diagnosis::text::{period, quoted};
 use patrolint_incidents::diagnosis::{Incident, Outcome, words};
 use patrolint_model::action::Advice;
+use patrolint_model::command::CommandLine;
 
 use crate::summary::lanes;
 use crate::summary::lanes::Marker;
@@ -63,7 +65,7 @@ impl<'a> NumberedIncident<'a> {
 
     /// Whether the input shows that it is over.
     pub fn has_ended(&self) -> bool {
-        !self.is_ongoing() && !words::has_unknown_outcome(self.incident, self.explanation)
+        !self.is_ongoing() && !outcome::has_unknown_outcome(self.incident, self.explanation)
     }
 
     /// For how long it stopped writes at most, as far as that is known.
@@ -139,19 +141,19 @@ impl<'a> NumberedIncident<'a> {
         if !explanation.commands.is_empty() {
             let member = explanation.chain.first().and_then(|link| link.member.as_deref()).unwrap_or("each member");
             let text = format!("To find the cause, run this on {member}, and add the output to the input:");
-            advice.push(Advice { text, run: Some(explanation.commands.join("\n")) });
+            advice.push(Advice::new(text, Some(CommandLine::plain(explanation.commands.join("\n")))));
         } else if self.root_cause().is_none() {
             let target = self.report.target_of(explanation);
             advice
                 .extend(words::open_questions(incident, explanation, &target).into_iter().map(|(_, inquiry)| inquiry));
         }
         advice.dedup();
-        let commands: Vec<String> = advice.iter().filter_map(|it| it.run.clone()).collect();
+        let commands: Vec<String> = advice.iter().filter_map(|it| it.run.clone().map(String::from)).collect();
         advice.extend(words::placeholders(&commands).map(Advice::from));
         ActionItem {
             label: self.tone().of(if self.is_ongoing() { "Incident" } else { "Follow-up" }),
             problem: self.root_cause().unwrap_or_else(|| self.title()),
-            steps: advice.into_iter().map(|it| (it.text, it.run)).collect(),
+            steps: advice.into_iter().map(Advice::into_step).collect(),
             incident: Some(self.number),
             chapter: "Incidents",
         }
@@ -175,7 +177,7 @@ impl<'a> NumberedIncident<'a> {
         IncidentCard {
             number: self.number,
             is_open,
-            outcome: self.tone().of(words::outcome(self.incident, self.explanation)),
+            outcome: self.tone().of(outcome::outcome(self.incident, self.explanation).word()),
             title: self.title(),
             facts: [
                 ("Cluster", self.cluster()),

@@ -142,7 +142,7 @@ impl<'a> Summary<'a> {
     /// The gap for a possible incident that is over, if the state is known to be good and there is no other gap.
     fn only_past_doubt(&self) -> Option<&Unknown> {
         let doubt = self.diagnosis?.past_doubt.as_ref()?;
-        (self.status?.assessment().is_good() && self.coverage.gaps.iter().all(|gap| gap == doubt)).then_some(doubt)
+        (self.status?.assessment().is_good() && self.coverage.gaps().iter().all(|gap| gap == doubt)).then_some(doubt)
     }
 
     /// The predictions know nothing of incidents or of unread input, so either one takes the green off a tile.

@@ -78,8 +78,8 @@ fn of_possible_incident(summary: &Summary<'_>) -> Option<Sentences> {
 }
 
 fn of_gaps(summary: &Summary<'_>) -> Option<Sentences> {
-    let first = summary.coverage.gaps.first()?;
-    if summary.coverage.gaps.iter().all(|gap| gap.is_inconclusive()) {
+    let first = summary.coverage.gaps().first()?;
+    if summary.coverage.gaps().iter().all(|gap| gap.is_inconclusive()) {
         let sentence = if first.subject == About::State {
             "The cluster state shows a problem."
         } else {

@@ -1,5 +1,6 @@
 //! A change is two assessments: one of the input as it is, and one with the change applied. The planner supplies the restarts.
 
+use patrolint_answer::claims::writers::unread_server;
 use patrolint_decision::change::cluster::{ClusterChanges, cluster_changes};
 use patrolint_decision::change::operator::OperatorAction;
 use patrolint_decision::change::steps::steps;
@@ -35,7 +36,7 @@ pub fn compared(
     edit: Option<String>,
     load: SnapshotLoader,
 ) -> Report<'_> {
-    let (before, registry) = (&analysis.snapshot, analysis.registry());
+    let (before, registry) = (analysis.snapshot(), analysis.registry());
     let cluster = cluster_changes(before, &after, analysis.given);
     cluster.settle(&mut after);
     let (mut rollout, mut state_changes) = (Rollout { edit, ..Rollout::default() }, Vec::new());
@@ -89,7 +90,7 @@ fn would_lose(analysis: &Analysis, lost: &VoidedGuarantee) -> bool {
 }
 
 fn plan_restarts(analysis: &Analysis, cluster: &ClusterSnapshot, changes: &ClusterChanges, rollout: &mut Rollout) {
-    rollout.deployment = Some(Deployment::of(&analysis.snapshot, cluster));
+    rollout.deployment = Some(Deployment::of(analysis.snapshot(), cluster));
     rollout.pending = cluster.expected_restarts.keys().filter(|name| cluster.has_member(name)).cloned().collect();
     let nodes = changes.nodes.iter().filter(|node| cluster.has_member(&node.name));
     let of_patroni = nodes.filter(|node| {
@@ -103,9 +104,7 @@ fn plan_restarts(analysis: &Analysis, cluster: &ClusterSnapshot, changes: &Clust
     }
     let gap = |what: String, why: String| Unknown::new(what, UnknownKind::NotChecked, why);
     let unread = cluster.probes.unreached.iter().filter(|(name, _)| members.contains(name));
-    rollout.gaps.extend(unread.map(|(name, why)| {
-        gap(format!("PostgreSQL on {name}"), format!("{why}. To check only Patroni, use --no-sql"))
-    }));
+    rollout.gaps.extend(unread.map(|(name, login)| gap(format!("PostgreSQL on {name}"), unread_server(login))));
     let planned = if of_patroni.is_empty() {
         plan_maintenance(analysis, &Goal::Restart(members))
     } else {
@@ -140,6 +139,6 @@ pub fn diff_of<'a>(
     load: SnapshotLoader,
 ) -> Result<Report<'a>, AnalysisError> {
     let names = ["the first input", "the second input"].map(str::to_owned);
-    let after = analysis.snapshot.overlaid(&newer.snapshot).map_err(AnalysisError::overlay)?;
+    let after = analysis.snapshot().overlaid(newer.snapshot()).map_err(AnalysisError::overlay)?;
     Ok(compared(analysis, names, after, None, load))
 }

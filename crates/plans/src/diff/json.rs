@@ -10,7 +10,6 @@ use patrolint_decision::change::transition::{Posture, State, Transition};
 use patrolint_decision::change::{Effect, Order, Place};
 use patrolint_decision::quorum::margins::Property;
 use patrolint_evidence::snapshot::checkout::ClusterName;
-use patrolint_lint::check::json::severity_in_version_1;
 use patrolint_lint::configuration::json::value;
 use patrolint_model::config::effective::{Layer, Origin};
 use patrolint_model::problem::Problem;
@@ -246,16 +245,6 @@ pub fn document<'a>(report: &'a Report<'_>) -> Document<'a> {
         },
         steps: report.worded_steps().into_iter().map(|(what, command)| StepDocument { what, command }).collect(),
         remarks: report.remarks(),
-    }
-}
-
-impl Document<'_> {
-    /// Converts the document to version 1 of its schema.
-    pub fn downgrade(&mut self) {
-        self.schema_version = 1;
-        for finding in self.findings.appear.iter_mut().chain(&mut self.findings.vanish) {
-            finding.severity = severity_in_version_1(finding.severity);
-        }
     }
 }
 

@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use patrolint_answer::phrase::listed;
 use patrolint_decision::change::cluster::NodeChanges;
 use patrolint_decision::change::{Change, Effect, Place};
+use patrolint_evidence::coverage::{Coverage, Withdrawal};
+use patrolint_evidence::premises::Premise;
 use patrolint_evidence::snapshot::Snapshot;
 use patrolint_evidence::snapshot::checkout::{ClusterName, EVERY_NODE};
 use patrolint_model::config::effective::Origin;
@@ -47,6 +49,17 @@ impl Report<'_> {
         let mut own =
             self.before.configurations.iter().enumerate().filter(|(_, it)| self.before.file_of(it.source) == path);
         own.any(|(old, _)| newer().all(|index| after.replaces[index] != Some(old))) && !newer().any(is_of_file)
+    }
+
+    /// What both sides leave open.
+    pub fn coverage(&self) -> Coverage {
+        let mut coverage = Coverage::of(&self.after.snapshot, &[Premise::NoIncident]).without(Withdrawal::NamedKeys);
+        coverage.add_gaps(Coverage::of(self.before, &[Premise::NoIncident]).gaps().iter().cloned().chain(self.gaps()));
+        if self.has_same_files() {
+            coverage.withdraw(Withdrawal::SameFiles);
+        }
+        coverage.add_releases(self.cluster.nodes.iter().map(|node| node.version));
+        coverage
     }
 
     /// Whether no file differs that could reach a service. Then it does not matter what patrolint cannot evaluate.

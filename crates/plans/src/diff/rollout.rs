@@ -245,12 +245,12 @@ impl Report<'_> {
                 });
                 Some((
                     format!("Change the dynamic configuration.{masked}{}", overriding.unwrap_or_default()),
-                    Some(command),
+                    Some(command.into()),
                 ))
             }
             Step::Reload(nodes) => Some((
                 format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
-                Some(target.patronictl("reload", &self.members(nodes).join(" "))),
+                Some(target.patronictl("reload", &self.members(nodes).join(" ")).into()),
             )),
             Step::RestartPatroni { of_files, of_environment, .. } => {
                 let news = [("configuration", of_files), ("environment", of_environment)]

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use patrolint_evidence::member_states::{MemberState, STREAMING};
+use patrolint_evidence::member_states::MemberState;
 use patrolint_evidence::snapshot::ClusterSnapshot;
 use patrolint_evidence::world::World;
+use patrolint_model::cluster::PostgresState;
 use patrolint_model::command::Command;
 use patrolint_model::condition::HealthQuestion;
 use patrolint_model::problem::Problem;
@@ -44,7 +45,7 @@ impl Reliance<'_> {
         }
         let states = self.cluster.member_states();
         let reasons = self.cluster.member_names().into_iter().filter_map(|name| {
-            let own = states.get(name).copied().unwrap_or_default();
+            let own = &states.get(name).cloned().unwrap_or_default();
             let is_repaired = repaired.iter().any(|incident| incident.subject.iter().any(|it| it == name));
             self.of_state(name, own).or_else(|| self.of_findings(name, own).filter(|_| !is_repaired))
         });
@@ -67,7 +68,7 @@ impl Reliance<'_> {
                 Verb::Resume | Verb::Failover if incident.denies == Some(HealthQuestion::Primary) => {
                     !incident.subject.contains(&action.subject)
                 }
-                verb => incident.commands.iter().any(|it| it.verb == verb.name() && is_same_member(it)),
+                verb => incident.commands().any(|it| it.verb == verb.name() && is_same_member(it)),
             }
         })
     }
@@ -84,7 +85,7 @@ impl Reliance<'_> {
     }
 
     /// The reason if findings show that a member does not work, and the plan needs it to.
-    fn of_findings(&self, name: &str, own: MemberState<'_>) -> Option<String> {
+    fn of_findings(&self, name: &str, own: &MemberState) -> Option<String> {
         let failures = self.problems.iter().filter(|it| it.is_transient && it.member.as_deref() == Some(name));
         let options = BTreeSet::from_iter(failures.map(|it| format!("--accept {}", it.code)));
         let risk = self.risk_through(name, own).filter(|_| !options.is_empty())?;
@@ -95,13 +96,14 @@ impl Reliance<'_> {
     }
 
     /// How the plan can fail if this member does not come back.
-    fn risk_through(&self, name: &str, own: MemberState<'_>) -> Option<&'static str> {
+    fn risk_through(&self, name: &str, own: &MemberState) -> Option<&'static str> {
         let Plan { goal, steps, before, .. } = self.plan;
-        let should_stream = self.cluster.leader() != Some(name) && own.replication_state != Some(STREAMING);
-        let is_out = own.state.is_some_and(|state| state != "running" || should_stream);
+        let should_stream = self.cluster.leader() != Some(name) && own.streams() != Some(true);
+        let is_out = own.state.is_some() && (!own.is_running() || should_stream);
         // A recovery, a procedure or the rest of a plan can start a member that was stopped on purpose.
         let may_be_stopped = matches!(goal, Goal::Recover(_) | Goal::Continue { .. }) || goal.is_procedure();
-        let has_failed = if may_be_stopped { own.state.is_some_and(|it| it.contains("failed")) } else { is_out };
+        let has_failed =
+            if may_be_stopped { own.state.as_ref().is_some_and(PostgresState::has_failed) } else { is_out };
         let is_started = self.actions().any(|it| it.subject == name && it.starts_postgres());
         let is_awaited = !steps.is_empty() && before.contains(&Aspect::State.is(name, "up")) && !goal.begins_stopped();
         // The loss of the leader explains why the others do not stream.
@@ -126,15 +128,15 @@ impl Reliance<'_> {
     /// The reason if a member is in a state that the plan cannot end, whatever the user accepts.
     ///
     /// Source: patroni/ha.py, `Ha.restart`, which runs one long action at a time, 4.0.5.
-    fn of_state(&self, name: &str, own: MemberState<'_>) -> Option<String> {
+    fn of_state(&self, name: &str, own: &MemberState) -> Option<String> {
         let first = self.actions().find(|it| it.subject == name).map(|it| it.verb);
-        Some(match own.state? {
-            "creating replica" if first == Some(Verb::Restart) => {
+        Some(match own.state.as_ref()? {
+            PostgresState::CreatingReplica if first == Some(Verb::Restart) => {
                 format!("{name} is copying its data, and Patroni refuses a restart meanwhile; wait until it runs")
             }
-            state if state == "running" || !self.is_left_alone(name) => return None,
+            _ if own.is_running() || !self.is_left_alone(name) => return None,
             // A stopped Patroni leaves the same key behind as a failed start.
-            state if matches!(state, "stopped" | "crashed") || state.contains("failed") => {
+            state if state.is_down() || state.has_failed() => {
                 format!("{name} is down, and may not start by itself; check that its Patroni runs, and add its logs")
             }
             state => {

@@ -5,8 +5,9 @@
 use serde_json::Value;
 
 use crate::major_upgrade::checks::UpgradeCheck;
-use crate::rebuild::checks::RebuildClaim::{Configuration, Databases, Extensions};
-use crate::rebuild::checks::{ConcernWeight, texts};
+use crate::rebuild::checks::texts;
+use patrolint_model::claim::Claim::{Configuration, Databases, Extensions};
+use patrolint_model::severity::Severity;
 
 /// Since this major, pg_upgrade keeps logical slots and the state of subscriptions.
 const KEEPS_LOGICAL_REPLICATION: u8 = 17;
@@ -167,19 +168,19 @@ impl UpgradeCheck<'_> {
 
     fn check_slot(&mut self, slot: &Value) {
         let name = text(slot, "name");
-        let (weight, message, help) = if self.old < KEEPS_LOGICAL_REPLICATION {
+        let (severity, message, help) = if self.old < KEEPS_LOGICAL_REPLICATION {
             let help = "stop the applications until its consumer has caught up, and create it again before they write";
-            (ConcernWeight::Warning, format!("the logical slot {name} is lost, so its consumer can miss changes"), help)
+            (Severity::Warning, format!("the logical slot {name} is lost, so its consumer can miss changes"), help)
         } else if slot["is_lost"] == true {
-            (ConcernWeight::Blocker, format!("pg_upgrade fails on the invalid logical slot {name}"), "drop it")
+            (Severity::Error, format!("pg_upgrade fails on the invalid logical slot {name}"), "drop it")
         } else if slot["active"] == false {
             let message =
                 format!("pg_upgrade fails if the logical slot {name} has unread changes, and nothing reads it");
-            (ConcernWeight::Blocker, message, "start its consumer, or drop it")
+            (Severity::Error, message, "start its consumer, or drop it")
         } else {
             return;
         };
-        self.checks.add(Databases, weight, message, help);
+        self.checks.add(Databases, severity, message, help);
     }
 }
 

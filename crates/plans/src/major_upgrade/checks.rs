@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use patrolint_answer::claims::Claims;
 use patrolint_answer::phrase::{listed, size};
 use patrolint_evidence::snapshot::node::Node;
 use patrolint_formats::postgres_layout::bin_dirs;
@@ -15,13 +16,13 @@ use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::syntax::tree;
 
-use crate::rebuild::checks::RebuildClaim::{
-    Archiving, Configuration, Databases, Extensions, Members, Patroni, Programs, Space,
-};
-use crate::rebuild::checks::{ConcernWeight, RebuildChecks, RebuildContext, texts};
+use crate::rebuild::checks::{RebuildContext, texts};
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::request::{TransferMode, UpgradeRequest};
 use crate::rebuild::{Rebuild, RebuildWork, Upgrade};
+use patrolint_model::claim::Claim::{
+    Archiving, Configuration, Databases, Extensions, Members, Patroni, Programs, Space,
+};
 
 /// The first release of pgBackRest that reads each major of PostgreSQL.
 ///
@@ -60,7 +61,21 @@ pub(super) struct UpgradeCheck<'a> {
     pub leader: &'a str,
     pub old: u8,
     pub new: u8,
-    pub checks: RebuildChecks,
+    pub checks: Claims,
+}
+
+/// What needs a shared library.
+#[derive(Clone, PartialEq, Eq, strum::Display)]
+enum LibraryUser {
+    #[strum(to_string = "extension {0}")]
+    Extension(String),
+    #[strum(to_string = "{0}")]
+    Parameter(&'static str),
+    /// The functions in this database.
+    #[strum(to_string = "functions in {0}")]
+    Functions(String),
+    #[strum(to_string = "slot {0}")]
+    Slot(String),
 }
 
 impl RebuildContext<'_> {
@@ -71,15 +86,13 @@ impl RebuildContext<'_> {
         leader: &str,
         old: u8,
         new_findings: &[Problem],
-    ) -> (Rebuild, RebuildChecks) {
-        let claims = vec![Programs, Extensions, Patroni, Configuration, Databases, Space, Members];
-        let (new, checks) = (request.version.major(), RebuildChecks { claims, concerns: Vec::new() });
+    ) -> (Rebuild, Claims) {
+        let (new, mut checks) = (request.version.major(), Claims::default());
+        checks.require(&[Programs, Extensions, Patroni, Configuration, Databases, Space, Members]);
         let mut check = UpgradeCheck { context: self, request, leader, old, new, checks };
         let archiver = self.facts.archiver(leader, self.cluster().listed_backups(Some(leader)).as_ref());
         for finding in new_findings {
-            let weight =
-                if finding.severity == Severity::Error { ConcernWeight::Blocker } else { ConcernWeight::Warning };
-            check.checks.add_finding(Configuration, weight, finding);
+            check.checks.add_finding(Configuration, finding.severity, finding);
         }
         for name in self.members() {
             check.check_patroni(name);
@@ -107,7 +120,7 @@ impl RebuildContext<'_> {
         if upgrade.initdb.is_none() && self.cluster().operator().is_none() {
             let fact = "the encoding, the locale and the checksums of the cluster, which initdb needs".to_owned();
             let help = "plan with --online as a superuser, or add a capture with --thorough";
-            check.checks.add(Databases, ConcernWeight::Missing, fact, help);
+            check.checks.lack(Databases, fact, help);
         }
         let mut checks = check.checks;
         (self.rebuild(leader, Some(leader), archiver, RebuildWork::Upgrade(upgrade), &mut checks), checks)
@@ -192,8 +205,8 @@ impl<'a> UpgradeCheck<'a> {
     fn check_installations(&mut self) {
         let (new, mut lacking) = (self.new, BTreeMap::<_, Vec<String>>::new());
         for name in self.context.members() {
-            let mut lack = |claim, weight, what: String, help: String| {
-                lacking.entry((claim, weight, what, help)).or_default().push(name.clone())
+            let mut lack = |claim, severity, what: String, help: String| {
+                lacking.entry((claim, severity, what, help)).or_default().push(name.clone())
             };
             let Some(found) = self.installation(name) else {
                 let is_read = self.context.facts.host(name, "rebuild", "installations").is_array();
@@ -208,7 +221,7 @@ impl<'a> UpgradeCheck<'a> {
             };
             let Some(found) = found else {
                 let help = format!("install it in {}, or name its directory with --bin-dir", self.bin_dir(name));
-                lack(Programs, ConcernWeight::Blocker, format!("PostgreSQL {new} is not installed"), help);
+                lack(Programs, Severity::Error, format!("PostgreSQL {new} is not installed"), help);
                 self.checks.unread(Extensions, format!("{name} lacks the new version"));
                 continue;
             };
@@ -216,7 +229,7 @@ impl<'a> UpgradeCheck<'a> {
             for program in texts(&found["missing_programs"]) {
                 lack(
                     Programs,
-                    ConcernWeight::Blocker,
+                    Severity::Error,
                     format!("the program {program} of PostgreSQL {new} is missing"),
                     install.clone(),
                 );
@@ -226,20 +239,15 @@ impl<'a> UpgradeCheck<'a> {
             if let Some(version) =
                 version.filter(|it| it.major() != new || wanted.with_minor().is_some() && *it != wanted)
             {
-                let weight = if version.major() == new { ConcernWeight::Warning } else { ConcernWeight::Blocker };
+                let severity = if version.major() == new { Severity::Warning } else { Severity::Error };
                 let what =
                     format!("{} has PostgreSQL {}", self.bin_dir(name), version.with_minor().unwrap_or_default());
-                lack(Programs, weight, what, "install the version that you want to run".to_owned());
+                lack(Programs, severity, what, "install the version that you want to run".to_owned());
             }
             for path in texts(&found["taken"]).filter(|_| name == self.leader).chain(found["taken_data_dir"].as_str()) {
                 let help =
                     format!("move it away; if a package has created a cluster there, use pg_dropcluster {new} main");
-                lack(
-                    Space,
-                    ConcernWeight::Blocker,
-                    format!("the upgrade needs the path {path}, which is in use"),
-                    help,
-                );
+                lack(Space, Severity::Error, format!("the upgrade needs the path {path}, which is in use"), help);
             }
             if !found["libraries"].is_array() {
                 self.checks.unread(Extensions, format!("the libraries on {name} were not found"));
@@ -249,52 +257,52 @@ impl<'a> UpgradeCheck<'a> {
             let missing = needed.iter().filter(|(library, _)| !texts(&found["libraries"]).any(|it| it == *library));
             for (library, user) in missing.clone() {
                 let what = format!("the library {library} ({user}) is missing for PostgreSQL {new}");
-                lack(Extensions, ConcernWeight::Blocker, what, format!("{install}, or remove what uses it"));
+                lack(Extensions, Severity::Error, what, format!("{install}, or remove what uses it"));
             }
             for extension in
                 self.context.of_leader("extensions").filter_map(|it| it["name"].as_str()).collect::<BTreeSet<_>>()
             {
-                let is_named = missing.clone().any(|(_, user)| user.ends_with(&format!("extension {extension}")));
+                let is_named = missing.clone().any(|(_, user)| *user == LibraryUser::Extension(extension.to_owned()));
                 if found["extensions"].is_array() && !is_named && !texts(&found["extensions"]).any(|it| it == extension)
                 {
                     let what = format!(
                         "the extension {extension} is missing for PostgreSQL {new}, so a dump could not be restored"
                     );
-                    lack(Extensions, ConcernWeight::Warning, what, install.clone());
+                    lack(Extensions, Severity::Warning, what, install.clone());
                 }
             }
         }
-        for ((claim, weight, what, help), members) in lacking {
-            self.checks.add(claim, weight, format!("on {}, {what}", listed(&members)), help);
+        for ((claim, severity, what, help), members) in lacking {
+            self.checks.add(claim, severity, format!("on {}, {what}", listed(&members)), help);
         }
     }
 
     /// The libraries that a member loads from `$libdir`, each with what needs it.
-    fn libraries(&self, member: &str) -> BTreeMap<String, String> {
+    fn libraries(&self, member: &str) -> BTreeMap<String, LibraryUser> {
         let mut libraries = BTreeMap::new();
-        let mut add = |library: &str, user: String| {
+        let mut add = |library: &str, user: LibraryUser| {
             let name = library.trim().trim_matches('"').trim_start_matches("$libdir/").trim_end_matches(".so");
             if !name.is_empty() && !name.contains('/') {
                 libraries.entry(name.to_owned()).or_insert(user);
             }
         };
         for extension in self.context.of_leader("extensions") {
-            let user = format!("extension {}", extension["name"].as_str().unwrap_or_default());
+            let user = LibraryUser::Extension(extension["name"].as_str().unwrap_or_default().to_owned());
             texts(&extension["libraries"]).for_each(|library| add(library, user.clone()));
         }
         for parameter in PRELOADING {
             let pending = self.context.facts.configured(member, &["parameters", parameter]);
             let list = pending.or_else(|| self.context.facts.running(member, parameter)).unwrap_or_default();
-            list.split(',').for_each(|library| add(library, parameter.to_owned()));
+            list.split(',').for_each(|library| add(library, LibraryUser::Parameter(parameter)));
         }
         for functions in self.context.of_leader("upgrade_objects").filter(|it| it["kind"] == "library") {
-            let user = format!("functions in {}", functions["database"].as_str().unwrap_or_default());
+            let user = LibraryUser::Functions(functions["database"].as_str().unwrap_or_default().to_owned());
             texts(&functions["names"]).for_each(|library| add(library, user.clone()));
         }
         for slot in self.context.of_leader("slots") {
             add(
                 slot["plugin"].as_str().unwrap_or_default(),
-                format!("slot {}", slot["name"].as_str().unwrap_or_default()),
+                LibraryUser::Slot(slot["name"].as_str().unwrap_or_default().to_owned()),
             );
         }
         libraries

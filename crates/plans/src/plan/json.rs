@@ -15,6 +15,7 @@ use patrolint_decision::prediction::Verdict;
 use patrolint_evidence::cluster_identity::ClusterIdentity;
 use patrolint_evidence::start_state::StartState;
 use patrolint_lint::problems::{FindingDocument, finding_json};
+use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 
 use crate::maintenance::runbook;
@@ -24,7 +25,6 @@ use crate::plan::outcome::Outcome;
 use crate::plan::report::Report;
 use crate::plan::step::{Step, Writes};
 use crate::plan::{Recorded, words};
-use crate::rebuild::checks::ConcernWeight;
 use crate::rebuild::{Rebuild, RebuildWork};
 use crate::release::changes::{ReleaseChanges, ReleaseChangesDocument};
 use crate::script::command::{Commands, DOWN, DRAIN, READY, WayBack};
@@ -181,13 +181,13 @@ pub fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<'a> {
         .iter()
         .zip(1..)
         .filter_map(|(it, number)| Some(step_of_rebuild(report, plan.rebuild.as_ref()?, it, number, None)));
-    let concerns = |weight| report.checks.of_weight(weight);
-    let blockers = concerns(ConcernWeight::Blocker).map(|it| BlockerDocument {
-        claim: it.claim.into(),
+    let help = |problem: &'a Problem| problem.help.as_deref().unwrap_or_default();
+    let blockers = report.claims.problems(Severity::Error).map(|(claim, it)| BlockerDocument {
+        claim: claim.name(),
         message: &it.message,
-        help: &it.help,
+        help: help(it),
     });
-    let warnings = concerns(ConcernWeight::Warning).map(|it| format!("{}; {}", it.message, it.help));
+    let warnings = report.claims.problems(Severity::Warning).map(|(_, it)| format!("{}; {}", it.message, help(it)));
     let (steps, changes) = if plan.obstacle.is_none() { (steps, Vec::new()) } else { (Vec::new(), steps) };
     let progress = report.progress.as_ref().map(|it| {
         let differences = it.differences.iter().map(|(condition, found)| words::difference(condition, found)).collect();
@@ -210,7 +210,7 @@ pub fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<'a> {
         errors: report.hazards_after(0, &[Severity::Error]).collect(),
         warnings: report.hazards_after(0, &[Severity::Warning]).chain(warnings).collect(),
         findings: report.findings().into_iter().map(|(blocks, it)| finding_json(it, blocks)).collect(),
-        claims: report.claims.json().into_iter().chain(report.checks.json()).collect(),
+        claims: report.claims.json(),
         checks: ChecksDocument::of(&report.coverage),
         release_changes: report.release_changes.as_ref().map(ReleaseChanges::json),
         access: report.saved_commands().access(&plan.steps),

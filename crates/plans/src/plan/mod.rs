@@ -7,6 +7,7 @@ pub mod condition;
 pub mod goal;
 pub(crate) mod hazards;
 pub mod json;
+mod judgement;
 pub(crate) mod obstacle;
 pub mod outcome;
 pub mod report;

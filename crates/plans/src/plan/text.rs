@@ -9,7 +9,7 @@ use patrolint_answer::phrase::{listed, sentence};
 use patrolint_answer::prediction::words::seen;
 use patrolint_answer::sites;
 use patrolint_lint::check::grouping::grouped_among;
-use patrolint_lint::check::help::{add_help, is_one_command};
+use patrolint_lint::check::help::add_help;
 use patrolint_model::action::ActionKind;
 use patrolint_model::severity::Severity;
 use patrolint_model::source_map::one_line;
@@ -21,7 +21,6 @@ use crate::plan::report::Report;
 use crate::plan::rows::StepRow;
 use crate::plan::step::Step;
 use crate::plan::{rows, words};
-use crate::rebuild::checks::ConcernWeight;
 use crate::rebuild::report::ON_HOST;
 use crate::script::deployment::Deployment;
 
@@ -38,23 +37,22 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
     let deployment = &report.deployment;
     let (assessment, mut out) = (report.assessment(), Document::default());
     out.titles = PLAN_TITLES;
-    let reach = report
-        .claims
-        .reach()
-        .or_else(|| report.checks.tally())
-        .filter(|_| assessment.is_good())
-        .map(|it| format!(" {it}"))
-        .unwrap_or_default();
+    let reach = report.claims.reach().filter(|_| assessment.is_good()).map(|it| format!(" {it}")).unwrap_or_default();
     if detail == Detail::Brief {
         out.verdict(assessment.cell(), &one_line(&(report.summary() + &reach)));
         add_fields(unknowns::check_rows(&report.coverage, detail), &mut out);
         return out;
     }
-    let is_short_form = assessment.is_good() && !report.plan.goal.is_rescue() || !report.checks.claims.is_empty();
+    let is_short_form = (assessment.is_good() && !report.plan.goal.is_rescue())
+        || matches!(report.plan.goal, Goal::Restore(_) | Goal::UpgradeMajor(_));
     let is_condensed = is_for_screen && detail != Detail::Full && is_short_form;
-    let mut claims = [report.claims.rows(), report.checks.rows()].concat();
+    let mut claims = report.claims.rows();
     claims.retain(|(standing, _)| !is_condensed || standing.tone() != Tone::Good);
-    let passed = report.claims.tally().filter(|_| is_condensed && claims.is_empty()).map(|it| format!(" {it}"));
+    let passed = report
+        .claims
+        .tally()
+        .filter(|_| is_condensed && assessment.is_good() && claims.is_empty())
+        .map(|it| format!(" {it}"));
     out.verdict(assessment.cell(), &one_line(&(report.headline() + &passed.unwrap_or(reach))));
     out.claims(&claims);
     let mut preface = [
@@ -265,8 +263,9 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
             continue;
         }
         // The order of restarts matters, and only the steps of a plan have it right.
-        let is_restart = finding.commands.first().is_some_and(|it| it.kind() == Some(ActionKind::Restart))
-            && group.help.as_deref().is_some_and(is_one_command);
+        let is_restart = finding.command_lines.first().is_some_and(|line| {
+            line.does(ActionKind::Restart) && finding.help.as_deref().and_then(|help| help.lines().next()) == Some(line)
+        });
         let help = if is_restart {
             Some("follow the steps of patrolint plan restart, in their order".to_owned())
         } else {
@@ -287,10 +286,10 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
 /// The blockers and the warnings of a restore or a major upgrade.
 fn concerns(report: &Report) -> Vec<Field> {
     let mut fields = Vec::new();
-    for (title, weight) in [("Blocker", ConcernWeight::Blocker), ("Warning", ConcernWeight::Warning)] {
-        for concern in report.checks.of_weight(weight) {
-            fields.push((title, format!("{}.", concern.message.trim_end_matches('.'))));
-            fields.extend((!concern.help.is_empty()).then(|| (FIX, concern.help.clone())));
+    for (title, severity) in [("Blocker", Severity::Error), ("Warning", Severity::Warning)] {
+        for (_, problem) in report.claims.problems(severity) {
+            fields.push((title, format!("{}.", problem.message.trim_end_matches('.'))));
+            fields.extend(problem.help.clone().map(|help| (FIX, help)));
         }
     }
     fields

@@ -13,6 +13,7 @@ use patrolint_decision::quorum::sites::SiteLosses;
 use patrolint_decision::simulation::Simulation;
 use patrolint_evidence::cluster_identity::{ClusterIdentity, IdentityFact};
 use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::coverage::Withdrawal;
 use patrolint_evidence::premises::Premise;
 use patrolint_evidence::procedure_facts::{ProcedureFacts, last_leader};
 use patrolint_evidence::snapshot::ClusterSnapshot;
@@ -30,7 +31,6 @@ use crate::plan::goal::Goal;
 use crate::plan::outcome::Outcome;
 use crate::plan::{COURSES, Plan, Progress, Recorded};
 use crate::planner::rebuild::{continue_rebuild, plan_restore, plan_upgrade, running_major};
-use crate::rebuild::checks::RebuildChecks;
 use crate::rebuild::request::UpgradeRequest;
 use crate::release::comparison::add_release_changes;
 use crate::script::deployment::Deployment;
@@ -78,9 +78,8 @@ pub(crate) fn report_on(
         outcome: None,
         sites: SiteLosses::default(),
         release_changes: None,
-        deployment: Deployment { accepted: analysis.accepted.clone(), ..Deployment::of(&analysis.snapshot, cluster) },
+        deployment: Deployment { accepted: analysis.accepted.clone(), ..Deployment::of(analysis.snapshot(), cluster) },
         claims: Claims::default(),
-        checks: RebuildChecks::default(),
         coverage,
     })
 }
@@ -99,7 +98,7 @@ fn plan_from(
     strangers.try_for_each(|name| AnalysisError::need_member(cluster, name))?;
     let findings = analysis.check();
     let flaws = flaws(cluster, &findings.findings);
-    let facts = ProcedureFacts::of(&analysis.snapshot, cluster, analysis.given);
+    let facts = ProcedureFacts::of(analysis.snapshot(), cluster, analysis.given);
     let mut plan = Plan::of(goal, courses, &cluster.voided, flaws, facts, analysis.needs_margins);
     let crash = analysis.predict(&Question::crash())?;
     plan.withdraw_guarantees(&crash, &cluster.voided);
@@ -128,9 +127,9 @@ fn plan_from(
     }
     let (hazards, time_limits) =
         plan::hazards::of(&plan, &findings, analysis.registry(), analysis.given, &analysis.settings);
-    let mut coverage = Coverage::of(&analysis.snapshot, &[Premise::NoIncident, Premise::Streams]);
+    let mut coverage = Coverage::of(analysis.snapshot(), &[Premise::NoIncident, Premise::Streams]);
     if goal.begins_stopped() {
-        coverage = coverage.beside_shutdown(cluster);
+        coverage.withdraw(Withdrawal::Shutdown(cluster));
     }
     let report = report_on(analysis, plan, coverage)?;
     let mut report =
@@ -188,7 +187,7 @@ pub fn check_plan(
         // That nothing runs is the aim of the plan, and not a failure.
         None if is_finished && recorded.leaves_cluster_stopped() => {
             let plan = Plan::without_steps(recorded.rest(&progress), None);
-            let coverage = Coverage::of(&analysis.snapshot, &[]).beside_shutdown(cluster);
+            let coverage = Coverage::of(analysis.snapshot(), &[]).without(Withdrawal::Shutdown(cluster));
             plan::report::Report { progress: Some(progress), ..report_on(analysis, plan, coverage)? }
         }
         None => plan_from(analysis, &recorded.rest(&progress), Some(progress))?,

@@ -1,6 +1,8 @@
 //! The way from a request for a restore or a major upgrade to its plan.
 
+use patrolint_answer::claims::Claims;
 use patrolint_evidence::coverage::Coverage;
+use patrolint_evidence::coverage::Withdrawal;
 use patrolint_evidence::namespace;
 use patrolint_evidence::premises::Premise;
 use patrolint_evidence::procedure_facts::{last_leader, postgres_versions};
@@ -9,10 +11,9 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_lint::analysis::{Analysis, AnalysisError};
 use patrolint_lint::check;
 use patrolint_lint::pages::registry::Rule;
+use patrolint_model::claim::Claim;
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
-use patrolint_model::syntax::python;
-use patrolint_model::unknown::{Unknown, UnknownKind};
 
 use crate::plan;
 use crate::plan::goal::Goal;
@@ -21,15 +22,15 @@ use crate::plan::step::{FindingHarm, Obstacle};
 use crate::plan::{Plan, Progress};
 use crate::planner::{plan_maintenance, report_on};
 use crate::rebuild::Rebuild;
-use crate::rebuild::checks::{ConcernWeight, RebuildChecks, RebuildClaim, RebuildContext};
+use crate::rebuild::checks::RebuildContext;
 use crate::rebuild::facts::RebuildFacts;
 use crate::rebuild::request::{RestoreRequest, UpgradeRequest};
 
-type Checked = Result<(Rebuild, RebuildChecks), Obstacle>;
+type Checked = Result<(Rebuild, Claims), Obstacle>;
 
 /// The oldest major of PostgreSQL that a member runs.
 pub(crate) fn running_major(analysis: &Analysis) -> Result<Option<u8>, AnalysisError> {
-    Ok(postgres_versions(&analysis.snapshot, analysis.cluster()?, analysis.given)
+    Ok(postgres_versions(analysis.snapshot(), analysis.cluster()?, analysis.given)
         .into_values()
         .map(|it| it.major())
         .min())
@@ -52,10 +53,7 @@ pub(crate) fn plan_restore(
         Some((shown, named)) if shown != named => Err(Obstacle::OtherLeader(shown.clone())),
         _ => context.restore(request).ok_or(Obstacle::UnknownLeader),
     };
-    // A restore is often the answer to a failure, so silent members are no gap. A host that ssh could not read is one.
-    let mut coverage = Coverage::of(&analysis.snapshot, &[]);
-    let is_lost = |gap: &Unknown| request.lost.iter().any(|name| gap.subject == format!("the host of {name}").into());
-    coverage.gaps.retain(|gap| !matches!(gap.kind, UnknownKind::NoAnswer | UnknownKind::Unexplained) && !is_lost(gap));
+    let coverage = Coverage::of(analysis.snapshot(), &[]).without(Withdrawal::Restore { lost: &request.lost });
     rebuild_report(analysis, Goal::Restore(request.clone()), checked, coverage)
 }
 
@@ -77,7 +75,7 @@ pub(crate) fn plan_upgrade(
         }
         _ => Err(Obstacle::Trouble),
     };
-    let coverage = Coverage::of(&analysis.snapshot, &[Premise::NoIncident, Premise::Streams]);
+    let coverage = Coverage::of(analysis.snapshot(), &[Premise::NoIncident, Premise::Streams]);
     rebuild_report(analysis, Goal::UpgradeMajor(request.clone()), checked, coverage)
 }
 
@@ -92,7 +90,7 @@ pub(crate) fn continue_rebuild(
     let before = steps.drain(..done).next_back().map_or_else(|| rebuild.before(), |step| step.after);
     let goal = Goal::Continue { actions: steps.iter().map(|step| step.action.clone()).collect(), is_rescue: false };
     let plan = Plan { before, steps, rebuild: Some(rebuild.clone()), ..Plan::without_steps(goal, None) };
-    let coverage = Coverage::of(&analysis.snapshot, &[]).beside_failure();
+    let coverage = Coverage::of(analysis.snapshot(), &[]).without(Withdrawal::Failure);
     Ok(plan::report::Report { progress: Some(progress), ..report_on(analysis, plan, coverage)? })
 }
 
@@ -104,7 +102,7 @@ fn rebuild_context<'a>(
 ) -> Result<RebuildContext<'a>, AnalysisError> {
     let counts = |it: &&Problem| Severity::Warning <= it.severity && !analysis.accepted.contains(&it.code);
     Ok(RebuildContext {
-        facts: RebuildFacts::of(&analysis.snapshot, analysis.cluster()?, analysis.given, named),
+        facts: RebuildFacts::of(analysis.snapshot(), analysis.cluster()?, analysis.given, named),
         given: analysis.given,
         findings: findings.iter().filter(counts).collect(),
         accepted: &analysis.accepted,
@@ -115,7 +113,7 @@ fn rebuild_context<'a>(
 /// What the rules find in the configuration only with the new version.
 fn new_findings(analysis: &Analysis, request: &UpgradeRequest, present: &[Problem]) -> Vec<Problem> {
     let given = Given { postgres: Some(request.version), ..analysis.given };
-    let mut findings = check::judged(&analysis.snapshot, analysis.registry(), given, &analysis.settings).findings;
+    let mut findings = check::judged(analysis.snapshot(), analysis.registry(), given, &analysis.settings).findings;
     findings.retain(|it| {
         let is_known = present.iter().any(|known| known.code == it.code && known.span() == it.span());
         let is_of_server = analysis.registry().find(&it.code).is_some_and(Rule::reads_probes);
@@ -125,7 +123,7 @@ fn new_findings(analysis: &Analysis, request: &UpgradeRequest, present: &[Proble
 }
 
 /// An upgrade begins as a stop of the whole cluster does, and it needs every member.
-fn check_stop(analysis: &Analysis, lost: &[String], checks: &mut RebuildChecks) -> Result<(), AnalysisError> {
+fn check_stop(analysis: &Analysis, lost: &[String], checks: &mut Claims) -> Result<(), AnalysisError> {
     let stop = plan_maintenance(analysis, &Goal::StopCluster)?.plan;
     match &stop.obstacle {
         // The checks have the findings on each member already.
@@ -134,12 +132,12 @@ fn check_stop(analysis: &Analysis, lost: &[String], checks: &mut RebuildChecks) 
         Some(found) => {
             let objection = obstacle(found, &stop.goal);
             let message = [objection.cause].into_iter().chain(objection.details).collect::<Vec<_>>().join(". ");
-            checks.block(RebuildClaim::Members, message, objection.remedy);
+            checks.block(Claim::Members, message, objection.remedy);
         }
     }
     for name in stop.left_out.iter().filter(|name| !lost.contains(name)) {
         let help = format!("start it, or leave it out with --lost {name}");
-        checks.block(RebuildClaim::Members, format!("{name} is down"), help);
+        checks.block(Claim::Members, format!("{name} is down"), help);
     }
     Ok(())
 }
@@ -155,20 +153,19 @@ fn rebuild_report(
         Ok(checked) => checked,
         Err(obstacle) => return report_on(analysis, Plan::without_steps(goal, Some(obstacle)), coverage),
     };
-    let plan = match checks.of_weight(ConcernWeight::Blocker).count() {
+    let plan = match checks.problems(Severity::Error).count() {
         0 => Plan::of_rebuild(goal, rebuild, cluster.operator().is_some()),
         count => Plan::without_steps(goal, Some(Obstacle::Blockers(count))),
     };
-    Ok(plan::report::Report { checks, ..report_on(analysis, plan, coverage)? })
+    Ok(plan::report::Report { claims: checks, ..report_on(analysis, plan, coverage)? })
 }
 
 /// Why neither plan fits this kind of cluster.
 fn unsuitable(analysis: &Analysis, cluster: &ClusterSnapshot) -> Option<Obstacle> {
-    let source = cluster.key_json("config").and_then(|config| config.get("standby_cluster"));
-    let has_pods = namespace::of_pods(&analysis.snapshot, cluster).is_some();
+    let has_pods = namespace::of_pods(analysis.snapshot(), cluster).is_some();
     let refusals = [
         (cluster.group.is_some(), Obstacle::Citus),
-        (source.is_some_and(|it| python::truthy(&it.value)), Obstacle::FollowsSource),
+        (cluster.is_standby_cluster(), Obstacle::FollowsSource),
         (has_pods && cluster.operator().is_none(), Obstacle::Kubernetes),
         (cluster.is_read_through_members, Obstacle::DcsInMembers),
         (cluster.dcs_unreachable.is_some(), Obstacle::FailingDcs),

@@ -5,9 +5,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use strum::IntoStaticStr;
 
+use patrolint_answer::claims::Claims;
 use patrolint_answer::phrase::listed;
+use patrolint_evidence::member_states::StateKey;
 use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, RestAnswer};
 use patrolint_model::claim::Claim;
@@ -15,57 +16,11 @@ use patrolint_model::cluster::slot_name_from_member_name as slot_name;
 use patrolint_model::config::effective::Setting;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::Problem;
+use patrolint_model::severity::Severity;
 use patrolint_model::syntax::python;
 
 use crate::rebuild::facts::{Archiver, MemberLayout, RebuildFacts};
 use crate::rebuild::{Rebuild, RebuildWork};
-
-/// One thing that the GO for a restore or a major upgrade rests on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
-#[strum(serialize_all = "lowercase")]
-pub(crate) enum RebuildClaim {
-    Repository,
-    Backup,
-    Wal,
-    Programs,
-    Extensions,
-    Patroni,
-    Configuration,
-    Databases,
-    Space,
-    Members,
-    Archiving,
-}
-
-/// What a concern means for the plan, from the mildest to the gravest.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum ConcernWeight {
-    /// A risk for the user to weigh.
-    Warning,
-    /// A check could not be made, which limits the GO.
-    Unread,
-    /// The steps need a fact that the input lacks.
-    Missing,
-    Blocker,
-}
-
-/// Something that speaks against a claim, or leaves it open.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Concern {
-    pub claim: RebuildClaim,
-    pub weight: ConcernWeight,
-    /// The fact, as a clause.
-    pub message: String,
-    /// What to do, as a clause.
-    pub help: String,
-}
-
-/// The claims of a plan, and its concerns.
-#[derive(Clone, Debug, Default)]
-pub struct RebuildChecks {
-    pub(crate) claims: Vec<RebuildClaim>,
-    pub(crate) concerns: Vec<Concern>,
-}
 
 /// What the checks look at.
 pub(crate) struct RebuildContext<'a> {
@@ -77,48 +32,6 @@ pub(crate) struct RebuildContext<'a> {
     pub accepted: &'a [String],
     /// Members whose hosts are gone.
     pub lost: &'a [String],
-}
-
-impl RebuildChecks {
-    pub(crate) fn add(&mut self, claim: RebuildClaim, weight: ConcernWeight, message: String, help: impl Into<String>) {
-        let concern = Concern { claim, weight, message, help: help.into() };
-        if !self.concerns.contains(&concern) {
-            self.concerns.push(concern);
-        }
-    }
-
-    pub(crate) fn block(&mut self, claim: RebuildClaim, message: String, help: impl Into<String>) {
-        self.add(claim, ConcernWeight::Blocker, message, help);
-    }
-
-    pub(crate) fn warn(&mut self, claim: RebuildClaim, message: String, help: impl Into<String>) {
-        self.add(claim, ConcernWeight::Warning, message, help);
-    }
-
-    /// `reason` is short, and says how to make the check if that is possible.
-    pub(crate) fn unread(&mut self, claim: RebuildClaim, reason: impl Into<String>) {
-        self.add(claim, ConcernWeight::Unread, reason.into(), "");
-    }
-
-    pub(crate) fn unread_host(&mut self, claim: RebuildClaim, member: &str) {
-        self.unread(claim, format!("the host of {member} was not read over --ssh"));
-    }
-
-    /// Adds a finding of a rule.
-    pub(crate) fn add_finding(&mut self, claim: RebuildClaim, weight: ConcernWeight, finding: &Problem) {
-        let help = finding.help.as_deref().and_then(|help| help.lines().next()).unwrap_or_default();
-        self.add(claim, weight, format!("{} ({})", finding.message, finding.code), help);
-    }
-
-    pub(crate) fn of_weight(&self, weight: ConcernWeight) -> impl Iterator<Item = &Concern> {
-        self.concerns.iter().filter(move |concern| concern.weight == weight)
-    }
-
-    /// The first of the gravest concerns about a claim that keep it from being shown.
-    pub(crate) fn against(&self, claim: RebuildClaim) -> Option<&Concern> {
-        let own = self.concerns.iter().filter(|it| it.claim == claim && it.weight != ConcernWeight::Warning);
-        own.rev().max_by_key(|concern| concern.weight)
-    }
 }
 
 impl RebuildContext<'_> {
@@ -137,8 +50,8 @@ impl RebuildContext<'_> {
     }
 
     pub(crate) fn is_running(&self, member: &str) -> bool {
-        let state = self.cluster().member_states().get(member).and_then(|it| it.state);
-        state == Some("running") && !matches!(self.cluster().rest.get(member), Some(RestAnswer::Unreachable { .. }))
+        let runs = self.cluster().member_states().get(member).is_some_and(|it| it.is_running());
+        runs && !matches!(self.cluster().rest.get(member), Some(RestAnswer::Unreachable { .. }))
     }
 
     /// The plan for this work, and the checks that both kinds share.
@@ -148,19 +61,20 @@ impl RebuildContext<'_> {
         former_leader: Option<&str>,
         archiver: Archiver,
         work: RebuildWork,
-        checks: &mut RebuildChecks,
+        checks: &mut Claims,
     ) -> Rebuild {
-        let standbys = self.cluster().key_json("sync").and_then(|sync| sync.get("sync_standby")?.as_str());
+        let standbys = self.cluster().key_json(StateKey::Sync).and_then(|sync| sync.get("sync_standby")?.as_str());
         let is_standby = |name: &str| standbys.is_some_and(|all| all.split(',').any(|it| it.trim() == name));
         let mut order = Vec::from_iter(self.members().cloned());
         order.sort_by_key(|name| (Some(name.as_str()) == former_leader, is_standby(name)));
         let time = self.now().and_then(|now| jiff::Timestamp::from_second(now as i64).ok());
-        let position = self.cluster().key_json("status").and_then(|status| python::int(&status.get("optime")?.value));
+        let position =
+            self.cluster().key_json(StateKey::Status).and_then(|status| python::int(&status.get("optime")?.value));
         let rebuild = Rebuild {
             member: member.to_owned(),
             former_leader: former_leader.map(str::to_owned),
             is_running: former_leader.is_some_and(|it| self.cluster().leader() == Some(it) && self.is_running(it)),
-            has_configuration: self.cluster().key_json("config").is_some(),
+            has_configuration: self.cluster().written_config().is_some(),
             members: self.layouts(checks),
             order,
             tag: time
@@ -180,13 +94,13 @@ impl RebuildContext<'_> {
     }
 
     /// A member of which no path is known gets those of another one.
-    fn layouts(&self, checks: &mut RebuildChecks) -> BTreeMap<String, MemberLayout> {
+    fn layouts(&self, checks: &mut Claims) -> BTreeMap<String, MemberLayout> {
         let is_whole = |layout: &&MemberLayout| layout.directories.is_some() && layout.bin_dir.is_some();
         let model = self.facts.layouts.values().find(is_whole);
         if model.is_none() && self.cluster().operator().is_none() {
             let (fact, help) =
                 ("the paths data_dir and bin_dir of the members", "add their configuration files, or use --ssh");
-            checks.add(RebuildClaim::Members, ConcernWeight::Missing, fact.to_owned(), help);
+            checks.lack(Claim::Members, fact.to_owned(), help);
         }
         let complete = |name: &String| {
             let mut layout = self.facts.layouts[name].clone();
@@ -200,7 +114,7 @@ impl RebuildContext<'_> {
     }
 
     /// Each member has to stop and to start again, and the next leader has to take the key.
-    fn check_members(&self, rebuild: &Rebuild, checks: &mut RebuildChecks) {
+    fn check_members(&self, rebuild: &Rebuild, checks: &mut Claims) {
         for name in self.members() {
             for voided in self.cluster().voided.iter().filter(|it| it.denies(it.guarantee, name) && !it.is_logged) {
                 let blocks = match voided.guarantee {
@@ -213,25 +127,25 @@ impl RebuildContext<'_> {
                     _ => false,
                 };
                 if blocks {
-                    checks.add_finding(RebuildClaim::Members, ConcernWeight::Blocker, voided);
+                    checks.add_finding(Claim::Members, Severity::Error, voided);
                 }
             }
             if !self.cluster().probes.hosts.contains_key(name) {
-                checks.unread_host(RebuildClaim::Members, name);
+                checks.unread_host(Claim::Members, name);
             }
         }
         let member = rebuild.member.as_str();
         if self.has_nofailover(member) {
             let message = format!("{member} has the tag nofailover, so it would not take the leader key");
-            checks.block(RebuildClaim::Members, message, format!("remove the tag from {member}"));
+            checks.block(Claim::Members, message, format!("remove the tag from {member}"));
         }
         if !self.lost.is_empty() {
             let message = format!("{} would take the leader key or rejoin with the old data", listed(self.lost));
-            checks.warn(RebuildClaim::Members, message, "keep it off until you have emptied its data directory");
+            checks.warn(Claim::Members, message, "keep it off until you have emptied its data directory");
         }
     }
 
-    fn check_replica_methods(&self, member: &str, checks: &mut RebuildChecks) {
+    fn check_replica_methods(&self, member: &str, checks: &mut Claims) {
         let is_broken = |method: &&str| {
             let setting = format!("postgresql.{method}.command");
             self.of_host(member, "scripts").any(|it| it["what"] == setting && it["problem"].is_string())
@@ -240,16 +154,16 @@ impl RebuildContext<'_> {
         if !methods.is_empty() && methods.iter().all(is_broken) {
             let message =
                 format!("{member} cannot be rebuilt, because the command of {} cannot run there", methods.join(", "));
-            checks.block(RebuildClaim::Members, message, "install it, or add basebackup to create_replica_methods");
+            checks.block(Claim::Members, message, "install it, or add basebackup to create_replica_methods");
         }
     }
 
-    fn check_archiving(&self, member: &str, checks: &mut RebuildChecks) {
-        let claim = RebuildClaim::Archiving;
-        checks.claims.push(claim);
+    fn check_archiving(&self, member: &str, checks: &mut Claims) {
+        let claim = Claim::Archiving;
+        checks.require(&[claim]);
         for finding in self.findings.iter().filter(|it| it.against.contains(&Claim::Archiving) && it.member.is_some()) {
             let is_own = finding.member.as_deref() == Some(member);
-            checks.add_finding(claim, if is_own { ConcernWeight::Blocker } else { ConcernWeight::Warning }, finding);
+            checks.add_finding(claim, if is_own { Severity::Error } else { Severity::Warning }, finding);
         }
         // The rules look only at members that can be promoted.
         let unjudged = self.of_host(member, "archive").filter(|_| self.has_nofailover(member));
@@ -296,8 +210,8 @@ impl RebuildContext<'_> {
     pub(crate) fn followers(&self) -> Vec<String> {
         let senders = self.of_leader("senders").filter(|it| it["slot"].is_null() && it["state"] != "backup");
         let running = senders.chain(self.of_leader("slots")).filter_map(|it| it["name"].as_str());
-        let permanent = self.cluster().key_json("config").and_then(|config| config.get("slots")?.as_mapping());
-        let permanent = permanent.into_iter().flat_map(|it| it.effective()).filter_map(|entry| entry.key.as_str());
+        let slots = self.cluster().global_config().and_then(|config| config.slots);
+        let permanent = slots.iter().flat_map(|slots| &slots.permanent).map(String::as_str);
         let is_other = |name: &&str| self.facts.layouts.keys().all(|member| slot_name(member) != slot_name(name));
         let names = BTreeSet::from_iter(running.chain(permanent).filter(is_other));
         names.into_iter().map(str::to_owned).collect()

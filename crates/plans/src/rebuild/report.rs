@@ -1,15 +1,12 @@
 //! What the report of a restore or a major upgrade has beyond that of other plans.
 
-use patrolint_answer::claims::writers::ClaimDocument;
-use patrolint_answer::document::palette::Tone;
-use patrolint_answer::document::{Cell, ROLLBACK};
+use patrolint_answer::document::ROLLBACK;
 use patrolint_model::syntax::shell::quoted;
 use patrolint_model::time::human_duration;
 
 use crate::plan::action::Verb;
 use crate::plan::report::Report;
 use crate::plan::step::Step;
-use crate::rebuild::checks::{Concern, ConcernWeight, RebuildChecks};
 use crate::rebuild::words::Note;
 use crate::rebuild::{Rebuild, RebuildWork, commands, words};
 use crate::restore::target::RestoreTarget;
@@ -107,52 +104,4 @@ impl Commands<'_> {
             format!("printf '%s\\n' {} 'Yes I am aware' | {}", quoted(self.scope), target.patronictl("remove", ""));
         rebuild.has_configuration.then_some(save).into_iter().chain([remove]).collect()
     }
-}
-
-impl RebuildChecks {
-    /// The standing of each claim, and its sentence.
-    pub(crate) fn rows(&self) -> Vec<(Cell, String)> {
-        let row = |claim| match (words::statement(claim), self.against(claim)) {
-            (statement, None) => (Tone::Good.of("yes"), statement.to_owned()),
-            (statement, Some(it)) if it.weight == ConcernWeight::Blocker => (Tone::Bad.of("NO"), statement.to_owned()),
-            (statement, Some(it)) => (Tone::Open.of("not shown"), format!("{statement} ({})", evidence(it))),
-        };
-        self.claims.iter().copied().map(row).collect()
-    }
-
-    /// The sentence on how far a GO reaches.
-    pub(crate) fn tally(&self) -> Option<String> {
-        match (self.claims.iter().filter(|claim| self.against(**claim).is_some()).count(), self.claims.len()) {
-            (_, 0) => None,
-            (0, all) => Some(format!("All {all} checks passed.")),
-            (open, all) => Some(format!("{open} of {all} checks could not be made.")),
-        }
-    }
-
-    /// What `--strict` does not let pass.
-    pub fn unread_claims(&self) -> Vec<patrolint_model::unknown::Unknown> {
-        use patrolint_model::unknown::{Unknown, UnknownKind};
-        let gap = |it: &Concern| {
-            Unknown::new(format!("the check \"{}\"", words::statement(it.claim)), UnknownKind::NotChecked, &it.message)
-        };
-        self.of_weight(ConcernWeight::Unread).map(gap).collect()
-    }
-
-    pub(crate) fn json(&self) -> Vec<ClaimDocument<'_>> {
-        let document = |claim| {
-            let concern = self.against(claim);
-            let standing = match concern {
-                None => "shown",
-                Some(it) if it.weight == ConcernWeight::Blocker => "refuted",
-                Some(_) => "not_shown",
-            };
-            let statement = words::statement(claim).to_owned();
-            ClaimDocument { claim: claim.into(), standing, statement, evidence: concern.map(evidence), codes: &[] }
-        };
-        self.claims.iter().copied().map(document).collect()
-    }
-}
-
-fn evidence(concern: &Concern) -> String {
-    if concern.weight == ConcernWeight::Missing { "a fact is missing".to_owned() } else { concern.message.clone() }
 }

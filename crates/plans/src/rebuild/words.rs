@@ -9,7 +9,6 @@ use patrolint_model::syntax::shell::quoted;
 
 use crate::plan::action::{Action, Verb};
 use crate::plan::words::restore_target;
-use crate::rebuild::checks::RebuildClaim;
 use crate::rebuild::commands::{restore_options, work_folder};
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::request::TransferMode;
@@ -18,22 +17,6 @@ use crate::restore::target::RestoreTarget;
 
 /// A sentence behind its title.
 pub(crate) type Note = (&'static str, String);
-
-pub(crate) fn statement(claim: RebuildClaim) -> &'static str {
-    match claim {
-        RebuildClaim::Repository => "The repository is this cluster's",
-        RebuildClaim::Backup => "A backup leads to the target",
-        RebuildClaim::Wal => "The archive lists the WAL",
-        RebuildClaim::Programs => "Every member has the programs",
-        RebuildClaim::Extensions => "Every member has the extensions",
-        RebuildClaim::Patroni => "Patroni supports the new version",
-        RebuildClaim::Configuration => "The configuration suits the new version",
-        RebuildClaim::Databases => "pg_upgrade accepts the databases",
-        RebuildClaim::Space => "There is room for the data",
-        RebuildClaim::Members => "Every member stops and starts again",
-        RebuildClaim::Archiving => "Archiving continues",
-    }
-}
 
 /// What to know before the commands of a step.
 pub(crate) fn notes(rebuild: &Rebuild, action: &Action) -> Vec<Note> {

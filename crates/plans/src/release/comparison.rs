@@ -58,13 +58,13 @@ fn release_changes(
     releases: &[PatroniVersion],
     target: PatroniVersion,
 ) -> ReleaseChanges {
-    let files = MemberFile::all(&analysis.snapshot, cluster, analysis.given);
+    let files = MemberFile::all(analysis.snapshot(), cluster, analysis.given);
     let config = analysis.world(cluster).read_by_leader().config();
     let facts = UpgradeFacts {
         cluster,
         files: &files,
         releases,
-        postgres_major: postgres_versions(&analysis.snapshot, cluster, analysis.given)
+        postgres_major: postgres_versions(analysis.snapshot(), cluster, analysis.given)
             .into_values()
             .map(|it| it.major())
             .max(),
@@ -103,13 +103,13 @@ fn answers_with(
     };
     after.suppose_release(target, |_, _| true);
     after.suppose_patronictl(target);
-    changed_answers(before, after, &Upkeep::of_members(cluster, &analysis.snapshot.configurations))
+    changed_answers(before, after, &Upkeep::of_members(cluster, &analysis.snapshot().configurations))
 }
 
 /// The known bugs whose conditions hold in this input. Those that take effect now come first, then the most harmful ones.
 fn known_bugs(analysis: &Analysis, given: Given) -> Vec<KnownBug> {
     let mut bugs = BTreeMap::new();
-    for finding in check::judged(&analysis.snapshot, analysis.registry(), given, &analysis.settings).findings {
+    for finding in check::judged(analysis.snapshot(), analysis.registry(), given, &analysis.settings).findings {
         let Some(rule) = analysis.registry().find(&finding.code).filter(|rule| rule.page().affects.is_some()) else {
             continue;
         };
@@ -130,7 +130,7 @@ fn only_in(bugs: &[KnownBug], others: &[KnownBug]) -> Vec<KnownBug> {
 /// The keys in the configuration that `target` begins to read, and those that it no longer reads.
 fn changed_keys(facts: &UpgradeFacts<'_>, target: PatroniVersion) -> (Vec<String>, Vec<String>) {
     // Every member reads `/config`.
-    let dynamic = facts.cluster.key_json("config").map(|root| (root, Document::Dynamic, facts.releases));
+    let dynamic = facts.cluster.written_config().map(|root| (root, Document::Dynamic, facts.releases));
     let local = facts.files.iter().map(|file| (file.document, Document::Local, std::slice::from_ref(&file.release)));
     let (mut newly_read, mut no_longer_read) = (BTreeSet::new(), BTreeSet::new());
     for (root, document, readers) in dynamic.into_iter().chain(local) {

@@ -1,20 +1,22 @@
 //! Chooses the member, the timeline and the backup of a restore, and checks them.
 
+use patrolint_answer::claims::Claims;
 use patrolint_answer::phrase::size;
 use patrolint_evidence::backups::ListedBackups;
 use patrolint_evidence::procedure_facts::last_leader;
 use patrolint_formats::backups::{Backup, SegmentName, integer};
-use patrolint_model::syntax::python;
+use patrolint_model::claim::Claim;
+use patrolint_model::severity::Severity;
 use patrolint_model::time::human_duration;
 use patrolint_model::truth::Truth;
 
-use crate::rebuild::checks::RebuildClaim::{Members, Programs, Repository, Space, Wal};
-use crate::rebuild::checks::{ConcernWeight, RebuildChecks, RebuildClaim, RebuildContext, texts};
+use crate::rebuild::checks::{RebuildContext, texts};
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::request::RestoreRequest;
 use crate::rebuild::{Rebuild, RebuildWork, Restore};
 use crate::restore::recovery::{Timelines, segment_bytes};
 use crate::restore::target::RestoreTarget;
+use patrolint_model::claim::Claim::{Members, Programs, Repository, Space, Wal};
 
 /// The rule that reports the backups of another cluster. Accepting it allows a restore from them.
 const OTHER_CLUSTER: &str = "PTL785";
@@ -29,41 +31,41 @@ struct RestoreCheck<'a> {
     member: &'a str,
     /// Whether the leader runs, and its archiver does not fail.
     is_archiving: bool,
-    checks: RebuildChecks,
+    checks: Claims,
 }
 
 impl RebuildContext<'_> {
     /// The plan with the fewest blockers. It overwrites a replica if it can, so that the leader's data stay as they are.
-    pub(crate) fn restore(&self, request: &RestoreRequest) -> Option<(Rebuild, RebuildChecks)> {
+    pub(crate) fn restore(&self, request: &RestoreRequest) -> Option<(Rebuild, Claims)> {
         let leader = request.leader.as_deref().or_else(|| last_leader(self.cluster()));
         let leader = leader.filter(|name| self.members().any(|member| member == name));
         let candidates = self.members().filter(|name| request.candidate.as_ref().is_none_or(|it| it == *name));
         let mut plans = Vec::from_iter(candidates.map(|member| self.restore_on(member, leader, request)));
         plans.sort_by_key(|(rebuild, checks)| {
-            let count = |weight| checks.of_weight(weight).count();
-            (count(ConcernWeight::Blocker), Some(rebuild.member.as_str()) == leader, count(ConcernWeight::Unread))
+            let blockers = checks.problems(Severity::Error).count();
+            (blockers, Some(rebuild.member.as_str()) == leader, checks.unread_checks().len())
         });
         let mut plans = plans.into_iter();
         let (rebuild, mut checks) = plans.next()?;
         // A member that cannot read the repository cannot archive to it after a failover, either.
         for (_, other) in plans {
-            for concern in other.of_weight(ConcernWeight::Blocker).filter(|it| it.claim == Repository) {
-                if checks.concerns.iter().all(|known| known.message != concern.message) {
-                    checks.warn(Repository, concern.message.clone(), &concern.help);
+            for (_, blocker) in other.problems(Severity::Error).filter(|(claim, _)| *claim == Repository) {
+                if !checks.problems(Severity::Error).any(|(_, known)| known == blocker) {
+                    checks.warn(Repository, blocker.message.clone(), blocker.help.clone().unwrap_or_default());
                 }
             }
         }
         Some((rebuild, checks))
     }
 
-    fn restore_on(&self, member: &str, leader: Option<&str>, request: &RestoreRequest) -> (Rebuild, RebuildChecks) {
+    fn restore_on(&self, member: &str, leader: Option<&str>, request: &RestoreRequest) -> (Rebuild, Claims) {
         let cluster = self.cluster();
         let is_running = leader.is_some_and(|it| cluster.leader() == Some(it) && self.is_running(it));
         let probe = leader.and_then(|leader| cluster.probes.sql.get(leader));
         let is_failing = probe.is_some_and(|it| it.field("archiver", "is_failing") == true);
         let is_off = leader.is_some_and(|leader| self.facts.running(leader, "archive_mode") == Some("off"));
-        let claims = vec![Repository, RebuildClaim::Backup, Wal, Programs, Space, Members];
-        let checks = RebuildChecks { claims, concerns: Vec::new() };
+        let mut checks = Claims::default();
+        checks.require(&[Repository, Claim::Backup, Wal, Programs, Space, Members]);
         let is_archiving = is_running && !is_failing && !is_off;
         let mut check = RestoreCheck { context: self, request, member, is_archiving, checks };
 
@@ -93,18 +95,17 @@ impl RebuildContext<'_> {
 
 impl RestoreCheck<'_> {
     fn lack_backups(&mut self) {
-        self.checks.add(Repository, ConcernWeight::Missing, "the list of backups".to_owned(), LIST_BACKUPS);
-        self.leave_open(&[RebuildClaim::Backup, Wal, Programs, Space]);
+        self.checks.lack(Repository, "the list of backups".to_owned(), LIST_BACKUPS);
+        self.leave_open(&[Claim::Backup, Wal, Programs, Space]);
     }
 
-    fn leave_open(&mut self, claims: &[RebuildClaim]) {
+    fn leave_open(&mut self, claims: &[Claim]) {
         claims.iter().for_each(|claim| self.checks.unread(*claim, "no backup is chosen"));
     }
 
     fn check_cluster(&mut self, has_stopped_archiving: bool) {
         let cluster = self.context.cluster();
-        let is_paused =
-            cluster.key_json("config").and_then(|it| it.get("pause")).is_some_and(|it| python::truthy(&it.value));
+        let is_paused = cluster.global_config().is_some_and(|config| config.paused);
         if is_paused && self.context.members().any(|name| self.context.is_running(name)) {
             let message = "the cluster is paused, so PostgreSQL would keep running when Patroni stops".to_owned();
             self.checks.block(Members, message, "resume the cluster first, with the steps of patrolint plan resume");
@@ -114,7 +115,7 @@ impl RestoreCheck<'_> {
                 (Vec::from_iter(texts(&tables["tables"])).join(", "), tables["database"].as_str().unwrap_or_default());
             let message =
                 format!("unlogged tables are empty after a restore, such as {names} (in the database {database})");
-            self.checks.warn(RebuildClaim::Backup, message, "dump them first if you need their rows");
+            self.checks.warn(Claim::Backup, message, "dump them first if you need their rows");
         }
         if has_stopped_archiving {
             let message =
@@ -144,10 +145,10 @@ impl RestoreCheck<'_> {
     }
 
     fn check_repository(&mut self, ListedBackups { catalog, source, .. }: &ListedBackups<'_>) {
-        let weight = if catalog.backups.is_empty() { ConcernWeight::Blocker } else { ConcernWeight::Warning };
+        let severity = if catalog.backups.is_empty() { Severity::Error } else { Severity::Warning };
         for fault in &catalog.faults {
             let message = format!("pgBackRest reports an error: {fault}");
-            self.checks.add(Repository, weight, message, "run pgbackrest info for the reason");
+            self.checks.add(Repository, severity, message, "run pgbackrest info for the reason");
         }
         match self.context.cluster().system_id().zip(catalog.system_ids.first()) {
             None => self.checks.unread(Repository, "the system identifiers could not be compared"),
@@ -159,7 +160,7 @@ impl RestoreCheck<'_> {
                 let is_accepted = self.context.accepted.iter().any(|code| code == OTHER_CLUSTER);
                 self.checks.add(
                     Repository,
-                    if is_accepted { ConcernWeight::Warning } else { ConcernWeight::Blocker },
+                    if is_accepted { Severity::Warning } else { Severity::Error },
                     message,
                     help,
                 );
@@ -183,12 +184,7 @@ impl RestoreCheck<'_> {
         self.request.timeline.or(by_time).unwrap_or_else(|| {
             let fact =
                 "the timeline that the cluster was on at that time, because it has been restored before".to_owned();
-            self.checks.add(
-                RebuildClaim::Backup,
-                ConcernWeight::Missing,
-                fact,
-                "plan on a member's host, or name it with --timeline",
-            );
+            self.checks.lack(Claim::Backup, fact, "plan on a member's host, or name it with --timeline");
             timelines.current
         })
     }
@@ -200,7 +196,7 @@ impl RestoreCheck<'_> {
         timelines: &Timelines<'a>,
         timeline: u32,
     ) -> Option<&'a Backup> {
-        let (claim, target) = (RebuildClaim::Backup, &self.request.target);
+        let (claim, target) = (Claim::Backup, &self.request.target);
         let ends_before = |backup: &&Backup| match target {
             RestoreTarget::Lsn(lsn) => backup.stop_lsn.or(backup.start_lsn).is_none_or(|stop| stop <= *lsn),
             _ => target.seconds().is_none_or(|seconds| backup.finished_at as f64 + 1.0 <= seconds),

@@ -229,7 +229,7 @@ impl<'a> Commands<'a> {
             Some(_) => CommandTarget { kubernetes, ..CommandTarget::of_scope(self.scope, self.group) },
             None => self.target_on_this_host(),
         };
-        Some(target.patronictl(command, &rest))
+        Some(target.patronictl(command, &rest).into())
     }
 
     /// How patronictl reaches the cluster from the host on which the commands run.

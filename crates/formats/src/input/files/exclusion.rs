@@ -15,7 +15,7 @@ const DEPENDENCIES: [&str; 7] =
 pub(super) const ENVIRONMENT: &str = ".env";
 
 /// What a hidden entry is, for [`crate::input::Unread::Excluded`].
-pub(super) const HIDDEN: &str = "hidden";
+pub const HIDDEN: &str = "hidden";
 
 /// What an entry is that Git ignores.
 pub const IGNORED: &str = "excluded by .gitignore";

@@ -152,7 +152,7 @@ impl<'p> Maker<'_, 'p> {
         templates
             .iter()
             .filter(applies)
-            .filter_map(|it| Some(Advice { text: text(&it.text)?, run: it.run.as_ref().and_then(text) }))
+            .filter_map(|it| Some(it.advice(text(&it.text)?, it.run.as_ref().and_then(text))))
             .collect()
     }
 

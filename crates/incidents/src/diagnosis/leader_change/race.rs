@@ -126,7 +126,7 @@ fn compare_with_checkpoint(incident: &mut Incident, facts: &Facts<'_>) {
     let Some(release) = release.filter(|it| *it < COMPARES_BEFORE_CHECKPOINT) else { return };
     let replica = incident.nodes.iter().find(|node| Some(*node) != incident.leader.as_ref());
     let cause = ReasonKind::CheckpointBug.of(replica.map(String::as_str)).with("release", release.to_string());
-    match facts.is_on(&["postgresql", "parameters", "archive_mode"]) {
+    match facts.config().map(|config| config.archives) {
         archives if archives == Some(false) || !incident.causes.iter().any(|it| it.is(&[ReasonKind::Lag])) => {}
         Some(true) if facts.stopped_member().is_some() => {
             incident.causes.retain(|it| !it.is(&[ReasonKind::Lag]));

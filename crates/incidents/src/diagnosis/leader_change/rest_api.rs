@@ -30,7 +30,7 @@ pub(super) fn possible_answers(attempt: &Attempt<'_>, history: &History, facts: 
     let site = attempt.tried.request.site.as_deref();
     let releases = facts.releases_of(attempt.leader()).into_iter().map(Behaviours::of);
     for behaviours in releases.filter(|it| site.is_none() || it.has(Behaviour::Sites)) {
-        let mut states = states(attempt, history, behaviours, facts.is_on(&["synchronous_mode"]));
+        let mut states = states(attempt, history, behaviours, facts.config().map(|config| config.synchronous_mode));
         if let Some(site) = site {
             states = states.iter().flat_map(|state| with_possible_sites(state, site, &asked, facts)).collect();
         }

@@ -15,6 +15,7 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_logs::material::Material;
 use patrolint_logs::timeline::{LogEvent, Place};
 use patrolint_logs::timing::SAME_EVENT;
+use patrolint_model::cluster::{MemberRole, PostgresState};
 use patrolint_model::dcs_key::RawValue;
 use patrolint_model::version::PatroniVersion;
 
@@ -239,14 +240,12 @@ impl Search<'_> {
     fn sketch(&self, facts: &RequestFacts, incident: &Incident) -> Option<ClusterSnapshot> {
         let leader = facts.request.leader().or(incident.leader.as_deref()).unwrap_or(SKETCHED_NAMES[0]);
         let candidate = facts.request.candidate().unwrap_or(SKETCHED_NAMES[1]);
-        let settings = self.cluster.and_then(|cluster| cluster.dcs.as_ref()).map(|dcs| &dcs.settings);
-        let is_standby_cluster = settings.is_some_and(|settings| settings.get("standby_cluster").is_some());
-        let leader_role = if is_standby_cluster { "standby_leader" } else { "leader" };
+        let is_standby_cluster = self.cluster.is_some_and(ClusterSnapshot::is_standby_cluster);
+        let leader_role = if is_standby_cluster { MemberRole::StandbyLeader } else { MemberRole::Leader };
         let member = |(index, name): (usize, &str)| {
             let (role, url) =
-                (if index == 0 { leader_role } else { "replica" }, format!("http://m{index}:8008/patroni"));
-            let mut member =
-                json!({"name": name, "role": role, "state": "running", "api_url": url, "timeline": 2, "lag": 0});
+                (if index == 0 { &leader_role } else { &MemberRole::Replica }, format!("http://m{index}:8008/patroni"));
+            let mut member = json!({"name": name, "role": role.to_string(), "state": PostgresState::Running.to_string(), "api_url": url, "timeline": 2, "lag": 0});
             if let Some(site) = facts.request.site.as_deref().filter(|_| name == candidate) {
                 member["site"] = site.into();
             }

@@ -1,5 +1,6 @@
 //! Words for what the decision model finds behind a refusal: the causes, what else is possible, and how to find out.
 
+use patrolint_answer::phrase::capitalized;
 use patrolint_answer::phrase::{any_of, listed, wal_size};
 use patrolint_decision::api::polled_seconds;
 use patrolint_decision::prediction::Gate;
@@ -10,7 +11,8 @@ use patrolint_evidence::lag::Lag;
 use patrolint_evidence::snapshot::node::Origin;
 use patrolint_model::action::Advice;
 use patrolint_model::behaviour::Behaviour;
-use patrolint_model::command::CommandTarget;
+use patrolint_model::cluster::PostgresState;
+use patrolint_model::command::{CommandLine, CommandTarget};
 use patrolint_model::config::cross_site::CrossSiteMode;
 use patrolint_model::config::global::SupposedSetting;
 use patrolint_model::syntax::tree::Node;
@@ -45,14 +47,16 @@ pub(crate) fn candidates(refusal: &Refusal) -> Vec<String> {
     for blocker in &refusal.candidates {
         let alike = refusal.candidates.iter().filter(|other| other.kind == blocker.kind && is_plain(other));
         let names: Vec<String> = alike.filter_map(|other| other.member.clone()).collect();
+        let is_of_each = 1 < names.len() && is_plain(blocker) && refusal.gate == Gate::Race;
         let member = match names.len() {
-            2.. if is_plain(blocker) && refusal.gate == Gate::Race => Some(format!("each of {}", listed(&names))),
+            _ if is_of_each => Some(format!("each of {}", listed(&names))),
             2.. if is_plain(blocker) => Some(any_of(&names)),
             _ => blocker.member.clone(),
         };
         let mut sentence = words.of(&Blocker { kind: blocker.kind, member });
-        if sentence.starts_with("each of ") {
-            sentence[..1].make_ascii_uppercase();
+        // Only the name of a member keeps its case at the start of a sentence.
+        if is_of_each {
+            sentence = capitalized(&sentence);
         }
         if !sentences.contains(&sentence) {
             sentences.push(sentence);
@@ -71,11 +75,11 @@ pub(crate) fn deciding_command(refusal: &Refusal, incident: &Incident, target: &
         DecidingFact::Voters => {
             let text =
                 "Compare the voters in the DCS key /sync with the running members. Run this on a member.".to_owned();
-            return Some(Advice { text, run: Some("patrolint quorum --online".to_owned()) });
+            return Some(Advice::new(text, Some(CommandLine::plain("patrolint quorum --online"))));
         }
         DecidingFact::Responses => return Some(responses(refusal, incident, target)),
     };
-    Some(Advice { text: format!("{text} {AGAIN}"), run: Some(run) })
+    Some(Advice::new(format!("{text} {AGAIN}"), Some(run)))
 }
 
 /// The REST API logs no reason, so the candidate has to be asked. The leader and the replicas log theirs.
@@ -118,7 +122,7 @@ pub(crate) fn repairs(refusal: &Refusal, target: &CommandTarget) -> Vec<Advice> 
             BlockerKind::NoOtherMember => "Add a replica, or start Patroni on one that is down.".to_owned(),
             BlockerKind::WrongLeader | BlockerKind::NoSuchMember if refusal.ways.is_empty() => {
                 let run = Some(target.patronictl("list", ""));
-                return Some(Advice { text: "Check the member names, then repeat the request.".to_owned(), run });
+                return Some(Advice::new("Check the member names, then repeat the request.", run));
             }
             _ => return None,
         };
@@ -152,7 +156,7 @@ fn repairs_without_leader(refusal: &Refusal, target: &CommandTarget) -> Vec<Advi
             "Or resume the cluster, so that Patroni promotes a replica if one is eligible. Commits that it has not received are \
              lost. {FENCE_FIRST}"
         );
-        repairs.push(Advice { text, run: Some(target.patronictl("resume", "")) });
+        repairs.push(Advice::new(text, Some(target.patronictl("resume", ""))));
     }
     repairs
 }
@@ -297,8 +301,11 @@ impl Words<'_> {
 
     fn state(&self, name: &str) -> String {
         let cluster = self.refusal.world.read_by_leader().cluster().ok();
-        let state = cluster.and_then(|cluster| cluster.member(name)?.state.as_deref());
-        state.filter(|state| *state != "running").map(|state| format!(" (its state was {state})")).unwrap_or_default()
+        let state = cluster.and_then(|cluster| cluster.member(name)?.state.as_ref());
+        state
+            .filter(|state| **state != PostgresState::Running)
+            .map(|state| format!(" (its state was {state})"))
+            .unwrap_or_default()
     }
 
     fn has_standbys(&self) -> bool {

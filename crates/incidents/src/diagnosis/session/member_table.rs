@@ -1,6 +1,6 @@
 //! Finds the leader in the tables that patronictl prints before and after a request, one line at a time.
 
-use patrolint_model::cluster::is_leader_role;
+use patrolint_model::cluster::MemberRole;
 
 /// The last header that was read.
 #[derive(Debug, Default)]
@@ -18,7 +18,7 @@ impl MemberTable {
         }
         let cell = |name: &str| cells.get(self.columns.iter().position(|column| column == name)?);
         // With Citus, each group has a leader.
-        let is_leader = cell("Group").is_none() && is_leader_role(cell("Role")?);
+        let is_leader = cell("Group").is_none() && MemberRole::printed_as(cell("Role")?).is_listed_as_leader();
         let name = cell("Member")?.trim_start_matches("+ ");
         (is_leader && !name.is_empty()).then(|| name.to_owned())
     }

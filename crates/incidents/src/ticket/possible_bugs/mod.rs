@@ -98,9 +98,9 @@ fn if_fitting(
         return None;
     }
     let target = CommandTarget::of_scope(UNNAMED, None);
-    let mut confirm = vec![target.patronictl("version", ""), target.patronictl("list", "")];
+    let mut confirm = vec![String::from(target.patronictl("version", "")), String::from(target.patronictl("list", ""))];
     if page.needs.contains(&Need::Dynamic) {
-        confirm.push(target.patronictl("show-config", ""));
+        confirm.push(String::from(target.patronictl("show-config", "")));
     }
     let offered = if workarounds::exist_for(rule) { Workaround::in_general(None) } else { Vec::new() };
     Some(PossibleBug {

@@ -46,7 +46,7 @@ pub(crate) fn add(out: &mut Document<'_>, bugs: &[PossibleBug]) {
         let fix = fixed_in.map_or("no fixed version is known".to_owned(), |fixed| format!("{fixed} fixes it"));
         let text = format!("{title} ({code}). Version {release} has this bug, and {fix}.");
         out.line(Role::Field, 2, "- ", Some(4), text);
-        out.steps("If it is this bug, choose one", workarounds.iter().map(|it| (it.text.clone(), it.run.clone())));
+        out.steps("If it is this bug, choose one", workarounds.iter().cloned().map(Advice::into_step));
     }
     out.gap();
 }

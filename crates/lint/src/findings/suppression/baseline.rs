@@ -6,7 +6,7 @@ use std::path::{Component, Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 
-use patrolint_formats::format_version::NewerFormat;
+use patrolint_formats::stored::NewerFormat;
 use patrolint_model::problem::Problem;
 use patrolint_model::source_map::SourceMap;
 

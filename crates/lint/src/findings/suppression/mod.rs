@@ -6,13 +6,13 @@
 
 pub mod baseline;
 pub(crate) mod fingerprint;
-mod rewording;
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use minijinja::Value;
 
 use patrolint_evidence::snapshot::{LocalConfiguration, Snapshot};
+use patrolint_formats::stored::baselines::MessagePattern;
 use patrolint_model::problem::{Label, Problem};
 use patrolint_model::secrets::prose;
 use patrolint_model::source_map::{Source, SourceId};
@@ -20,7 +20,6 @@ use patrolint_model::syntax::tree::Span;
 
 use crate::findings::suppression::baseline::{Known, place};
 use crate::findings::suppression::fingerprint::Fingerprints;
-use crate::findings::suppression::rewording::MessagePattern;
 use crate::findings::{Judgement, Outcome, finding};
 use crate::pages::registry::Registry;
 use crate::settings;
@@ -330,6 +329,18 @@ fn collect(id: SourceId, source: &Source, allowances: &mut Vec<Allowance>) {
         for rule in rules.split(',').map(str::trim).filter(|rule| !rule.is_empty()) {
             let reason = reason.trim().to_owned();
             allowances.push(Allowance { span, line: target + 1, rule: rule.to_owned(), reason, is_used: false });
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_rule_has_a_pattern() {
+        for rule in Registry::builtin().rules() {
+            assert!(MessagePattern::of(&rule.page().message).is_some(), "{}", rule.code());
         }
     }
 }

@@ -10,7 +10,7 @@ use patrolint_evidence::snapshot::probes::Endpoint;
 use patrolint_model::network;
 
 use crate::facts::Subject;
-use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::clients::{fact, item};
 
 #[derive(Deserialize)]
@@ -31,7 +31,7 @@ struct Rule {
 
 /// Each connection that fares worse in the candidate's rules as `item`, with its `source`, its `port`, and its `member` if it is a replica.
 /// It `is_refused` if the first rule for it refuses. Otherwise no rule is for it, so that the policy decides.
-pub(crate) fn differences(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn differences(subject: &Subject<'_>) -> Hits {
     let (candidate, hosts): (Host, Vec<Host>) = (fact(subject, "host")?, fact(subject, "hosts")?);
     let leader = hosts.iter().find(|host| host.is_leader && host.firewall.is_some());
     let Some((cluster, leader)) = subject.scene.cluster.zip(leader) else { return Ok(Vec::new()) };

@@ -10,7 +10,9 @@ use patrolint_model::syntax::python;
 use patrolint_model::version::PatroniVersion;
 
 use crate::facts::Subject;
+use crate::facts::missing::MissingFact;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::clients::rest_endpoint::Passes;
 use crate::functions::clients::{MemberAddress, Purpose, fact, item, only};
 
@@ -46,7 +48,7 @@ struct Route<'a> {
 /// - `is_for_writes`, and `is_named_for_writes` if its name says so;
 /// - `routes`, the servers that are members, with `member`, `asked` (the member that the check asks) and what follows from them;
 /// - `absent`, the leader and the candidates that have no server, undefined if that cannot be told.
-pub(crate) fn backends(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn backends(subject: &Subject<'_>) -> Hits {
     let (configuration, members): (Configuration, _) = (fact(subject, "tool")?, MemberAddress::all(subject)?);
     let related = related(&configuration, &members, subject.scene.version());
     if related.is_empty() && !is_comparable(&configuration, &members) {
@@ -65,7 +67,7 @@ pub(crate) fn backends(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
 }
 
 /// One hit if no backend leads to this cluster.
-pub(crate) fn without_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn without_members(subject: &Subject<'_>) -> Hits {
     let (configuration, members): (Configuration, _) = (fact(subject, "tool")?, MemberAddress::all(subject)?);
     // Clients of Citus need only the coordinator.
     let is_worker = subject.scene.cluster.and_then(|cluster| cluster.group).is_some_and(|group| 0 < group);
@@ -75,8 +77,11 @@ pub(crate) fn without_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Str
     if is_comparable(&configuration, &members) { Ok(vec![Hit::default()]) } else { Err(incomparable(&configuration)) }
 }
 
-fn incomparable(configuration: &Configuration) -> Vec<String> {
-    vec![format!("the servers in {} cannot be compared with the addresses of the members", configuration.file)]
+fn incomparable(configuration: &Configuration) -> Vec<MissingFact> {
+    vec![MissingFact::other(format!(
+        "the servers in {} cannot be compared with the addresses of the members",
+        configuration.file
+    ))]
 }
 
 fn is_comparable(configuration: &Configuration, members: &[MemberAddress]) -> bool {

@@ -17,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use patrolint_evidence::tools::is_same_host;
 
 use crate::facts::Subject;
+use crate::facts::missing::{MissingFact, MissingKind};
 use crate::functions::Hit;
 
 /// A member, as in `nodes`.
@@ -46,9 +47,13 @@ enum Purpose {
 }
 
 impl MemberAddress {
-    fn all(subject: &Subject<'_>) -> Result<Vec<Self>, Vec<String>> {
+    fn all(subject: &Subject<'_>) -> Result<Vec<Self>, Vec<MissingFact>> {
         let members: Vec<Self> = fact(subject, "nodes")?;
-        if members.is_empty() { Err(vec!["no addresses of the members".to_owned()]) } else { Ok(members) }
+        if members.is_empty() {
+            Err(vec![MissingFact::new(MissingKind::Other, "no addresses", "the members")])
+        } else {
+            Ok(members)
+        }
     }
 
     fn hosts(&self) -> impl Iterator<Item = &str> {
@@ -95,9 +100,11 @@ impl Purpose {
 }
 
 /// One of the names that expressions see, as a type.
-fn fact<T: DeserializeOwned>(subject: &Subject<'_>, name: &str) -> Result<T, Vec<String>> {
+fn fact<T: DeserializeOwned>(subject: &Subject<'_>, name: &str) -> Result<T, Vec<MissingFact>> {
     let value = subject.values.get_attr(name).ok().and_then(|value| serde_json::to_value(value).ok());
-    value.and_then(|value| serde_json::from_value(value).ok()).ok_or_else(|| vec![format!("no {name}")])
+    value
+        .and_then(|value| serde_json::from_value(value).ok())
+        .ok_or_else(|| vec![MissingFact::of_names(&[name.to_owned()])])
 }
 
 fn item(facts: &serde_json::Value) -> Hit {

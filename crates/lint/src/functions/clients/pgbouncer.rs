@@ -7,7 +7,8 @@ use patrolint_evidence::tools::{POOLER_PORT, is_loopback};
 use patrolint_formats::forms::pgbouncer::Database;
 
 use crate::facts::Subject;
-use crate::functions::Hit;
+use crate::facts::missing::MissingFact;
+use crate::functions::Hits;
 use crate::functions::clients::{MemberAddress, Purpose, fact, item};
 
 #[derive(Deserialize)]
@@ -24,7 +25,7 @@ struct Configuration {
 
 /// Each database that is not named for reads and leads to members, as `item`: `name`, `file`, `line`, `members`, and `is_local`, which
 /// says whether PgBouncer runs on that member, and is none if nothing shows where it runs.
-pub(crate) fn databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn databases(subject: &Subject<'_>) -> Hits {
     let (configuration, members): (Configuration, _) = (fact(subject, "tool")?, MemberAddress::all(subject)?);
     let tools: Vec<Value> = fact(subject, "tools")?;
     let (mut hits, mut are_all_local) = (Vec::new(), true);
@@ -45,7 +46,7 @@ pub(crate) fn databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> 
         are_all_local &= is_local == Some(true);
     }
     if configuration.is_partial && are_all_local {
-        return Err(vec![format!("a file that {} includes was not read", configuration.file)]);
+        return Err(vec![MissingFact::other(format!("a file that {} includes was not read", configuration.file))]);
     }
     Ok(hits)
 }

@@ -10,7 +10,9 @@ use serde_json::json;
 use patrolint_model::network;
 
 use crate::facts::Subject;
+use crate::facts::missing::MissingFact;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::clients::{MemberAddress, fact, item};
 
 /// `probe.sql` reads no more clients, lines or roles.
@@ -82,7 +84,7 @@ enum Refusal {
 
 /// Each client that is not known to get in as `item`, with its `refusal`, the candidate's `line` and the leader's `former` one.
 /// Of the clients that differ only in their address, the first stands for all.
-pub(crate) fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused(subject: &Subject<'_>) -> Hits {
     let (leader, candidate): (Server, Server) = (fact(subject, "primary")?, fact(subject, "sql")?);
     let members = MemberAddress::all(subject).unwrap_or_default();
     let addresses = |name: &str| members.iter().find(|it| it.name == name).map_or(&[][..], |it| &it.addresses);
@@ -117,7 +119,9 @@ pub(crate) fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
     }
     if [leader.clients.len(), leader.access.lines.len(), candidate.access.lines.len()].contains(&MAX_ROWS) {
         hits.push(Hit {
-            left_out: Some(format!("only {MAX_ROWS} clients and lines of pg_hba.conf are compared")),
+            left_out: Some(MissingFact::other(format!(
+                "only {MAX_ROWS} clients and lines of pg_hba.conf are compared"
+            ))),
             ..Hit::default()
         });
     }
@@ -126,7 +130,7 @@ pub(crate) fn refused(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
 
 /// Each role that is connected to this server without a known proxy as `item`, with its `address`. Left out are those that are connected
 /// to a replica, too, as monitoring is, and those that `--client-dsn` shows to look for the leader.
-pub(crate) fn direct(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn direct(subject: &Subject<'_>) -> Hits {
     let (leader, Some(cluster)) = (fact::<Server>(subject, "sql")?, subject.scene.cluster) else {
         return Ok(Vec::new());
     };

@@ -10,7 +10,7 @@ use patrolint_evidence::tools::{is_loopback, is_other_host, is_same_host};
 use patrolint_formats::dump::DcsKind;
 
 use crate::facts::Subject;
-use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::clients::rest_endpoint::Passes;
 use crate::functions::clients::{MemberAddress, fact, item, only};
 
@@ -33,7 +33,7 @@ struct Configuration {
 /// - `listed_members`, the member whose REST API each endpoint is, or none;
 /// - `passes`, who answers 200 if the key is a path of the REST API;
 /// - `misses_endpoints`, whether every endpoint is known to be none of this cluster, and `known_endpoints`, those that are.
-pub(crate) fn watch(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn watch(subject: &Subject<'_>) -> Hits {
     let configuration: Configuration = fact(subject, "tool")?;
     let Some(cluster) = subject.scene.cluster else { return Ok(Vec::new()) };
     let watched_group = configuration.key.rsplit('/').nth(1).and_then(|group| group.parse::<u32>().ok());

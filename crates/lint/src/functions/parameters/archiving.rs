@@ -6,7 +6,8 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::Node;
 
 use crate::facts::Subject;
-use crate::functions::parameters::{Found, entries, parameters};
+use crate::functions::Hits;
+use crate::functions::parameters::{entries, parameters};
 use crate::functions::{Hit, shown};
 
 /// What a command does with a WAL file.
@@ -18,7 +19,7 @@ struct Copying<'a> {
 }
 
 /// The commands that end with `cp %p TARGET`, where archiving is on.
-pub(crate) fn archive_copies(subject: &Subject<'_>) -> Found {
+pub(crate) fn archive_copies(subject: &Subject<'_>) -> Hits {
     let files: Vec<&Node> = match subject.configuration {
         Some(file) => file.document.iter().collect(),
         None => subject.scene.documents().collect(),

@@ -10,10 +10,9 @@ use patrolint_model::syntax::tree::{Mapping, Node, Value};
 
 use crate::facts::Subject;
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::nodes::uses_no_slots;
 use crate::functions::{Hit, documents, roles};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// pg_basebackup takes a WAL sender for the files, and one with a slot for the WAL.
 const SENDERS_OF_BASEBACKUP: usize = 2;
@@ -22,7 +21,7 @@ const SLOTS_OF_BASEBACKUP: usize = 1;
 /// WAL senders and slots that do not suffice for the members.
 ///
 /// Source: patroni/dcs/__init__.py, `Cluster._get_members_slots` and `Cluster._merge_permanent_slots`, 4.1.5.
-pub(crate) fn exhausted_senders_and_slots(subject: &Subject<'_>) -> Found {
+pub(crate) fn exhausted_senders_and_slots(subject: &Subject<'_>) -> Hits {
     let (Some(model), Some(dynamic)) = (subject.scene.model(), subject.dynamic) else { return Ok(Vec::new()) };
     let streaming: Vec<&str> = model
         .members
@@ -87,7 +86,7 @@ fn permanent_slots(dynamic: &Node) -> Option<&Mapping> {
 /// A limit on the WAL that slots keep which is no more than what PostgreSQL keeps without them.
 ///
 /// Source: PostgreSQL 13 to 18, src/test/recovery/t/019_replslot_limit.pl: `wal_keep_size` overrides the limit.
-pub(crate) fn limits_below_wal_keep(subject: &Subject<'_>) -> Found {
+pub(crate) fn limits_below_wal_keep(subject: &Subject<'_>) -> Hits {
     let Some(dynamic) = subject.dynamic else { return Ok(Vec::new()) };
     if subject.postgres().is_some_and(|version| version.major() < 13) || uses_no_slots(dynamic.node) {
         return Ok(Vec::new());
@@ -117,7 +116,7 @@ pub(crate) fn limits_below_wal_keep(subject: &Subject<'_>) -> Found {
 const MEGABYTES_OF_A_SEGMENT: i128 = 16;
 
 /// Permanent slots that may keep any amount of WAL.
-pub(crate) fn unbounded_slots(subject: &Subject<'_>) -> Found {
+pub(crate) fn unbounded_slots(subject: &Subject<'_>) -> Hits {
     let Some(dynamic) = subject.dynamic else { return Ok(Vec::new()) };
     if subject.postgres().is_some_and(|version| version.major() < 13) {
         return Ok(Vec::new());

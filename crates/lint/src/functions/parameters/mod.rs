@@ -17,11 +17,11 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Entry, Mapping, Node, Value};
 
 use crate::facts::Subject;
+use crate::facts::missing::{MissingFact, MissingKind};
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::schema::settings::says_the_same;
 use crate::functions::{Hit, documents, roles, safety, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// Parameters that came back under another name.
 ///
@@ -37,7 +37,7 @@ const RENAMED: [(&str, &str); 7] = [
 ];
 
 /// Parameters that this PostgreSQL does not have, or that Patroni takes for such.
-pub(crate) fn unexpected_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn unexpected_parameters(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     let undecided = judge_parameters(subject, |entry, name, treated| {
         let is_left_out = treated.iter().all(|(_, treatment)| *treatment == Treatment::Unexpected);
@@ -89,7 +89,7 @@ fn looks_misspelt(name: &str) -> bool {
 }
 
 /// Values that Patroni leaves out or replaces by a limit, and those that PostgreSQL would refuse.
-pub(crate) fn invalid_values(subject: &Subject<'_>) -> Found {
+pub(crate) fn invalid_values(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     let undecided = judge_parameters(subject, |entry, name, treated| {
         let wrong: Option<Vec<Hit>> =
@@ -150,7 +150,7 @@ fn wrong_value(entry: &Entry, name: &str, server: Server<'_>, treatment: Treatme
 /// Lists and mappings as values of parameters that take a text: Patroni writes them as Python prints them.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigWriter.write_param`, 2.0.0 to 4.1.5.
-pub(crate) fn collections_as_values(subject: &Subject<'_>) -> Found {
+pub(crate) fn collections_as_values(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     if !entries(subject).any(|it| matches!(it.value.value, Value::Sequence(_) | Value::Mapping(_))) {
         return Ok(hits);
@@ -271,17 +271,17 @@ fn parameters(document: &Node) -> Option<&Mapping> {
 }
 
 /// What is missing if the parameters could not be judged.
-fn no_version(subject: &Subject<'_>) -> Vec<String> {
+fn no_version(subject: &Subject<'_>) -> Vec<MissingFact> {
     vec![match subject.postgres() {
-        Some(version) => format!("no sql.parameters of PostgreSQL {version}"),
-        None => "PostgreSQL's version (--postgres-version, or a REST response)".to_owned(),
+        Some(version) => MissingFact::new(MissingKind::Sql, "no sql.parameters", format!("PostgreSQL {version}")),
+        None => MissingFact::other("PostgreSQL's version (--postgres-version, or a REST response)"),
     }]
 }
 
 /// Recovery parameters that have no effect, or that make the section `recovery_conf` count for nothing.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler._adjust_recovery_parameters` and `build_recovery_params`, 4.1.5.
-pub(crate) fn recovery_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn recovery_parameters(subject: &Subject<'_>) -> Hits {
     let patroni = subject.scene.version();
     let effective: Vec<&Node> =
         documents(subject).into_iter().chain(subject.dynamic.map(|dynamic| dynamic.node)).collect();
@@ -314,7 +314,7 @@ pub(crate) fn recovery_parameters(subject: &Subject<'_>) -> Found {
 }
 
 /// Controlled parameters in the dynamic configuration that Patroni always takes from elsewhere.
-pub(crate) fn forced_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn forced_parameters(subject: &Subject<'_>) -> Hits {
     let Some(parameters) = subject.dynamic.and_then(|dynamic| parameters(dynamic.node)) else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     for entry in parameters.effective() {
@@ -334,7 +334,7 @@ pub(crate) fn forced_parameters(subject: &Subject<'_>) -> Found {
 }
 
 /// `synchronous_standby_names` that a person wrote.
-pub(crate) fn standby_names(subject: &Subject<'_>) -> Found {
+pub(crate) fn standby_names(subject: &Subject<'_>) -> Hits {
     let Some(global) = &subject.global else { return Ok(Vec::new()) };
     let written = entries(subject).filter(|entry| {
         entry.key.as_str().is_some_and(|name| name.eq_ignore_ascii_case("synchronous_standby_names"))
@@ -350,7 +350,7 @@ pub(crate) fn standby_names(subject: &Subject<'_>) -> Found {
 }
 
 /// `default_transaction_read_only`, where it is on.
-pub(crate) fn read_only_defaults(subject: &Subject<'_>) -> Found {
+pub(crate) fn read_only_defaults(subject: &Subject<'_>) -> Hits {
     let is_on = |entry: &&Entry| {
         entry.key.as_str().is_some_and(|name| name.eq_ignore_ascii_case("default_transaction_read_only"))
             && python::parse_bool(&entry.value.value) == Some(true)
@@ -362,7 +362,7 @@ pub(crate) fn read_only_defaults(subject: &Subject<'_>) -> Found {
 }
 
 /// Lists of libraries in which a blank or a semicolon stands between two names.
-pub(crate) fn libraries_without_comma(subject: &Subject<'_>) -> Found {
+pub(crate) fn libraries_without_comma(subject: &Subject<'_>) -> Hits {
     let hit = |entry: &Entry| {
         let name = entry.key.as_str().filter(|name| name.to_lowercase().ends_with("_preload_libraries"))?;
         // A path can contain blanks, and so can the mark of a template.
@@ -383,7 +383,7 @@ fn without_spare(subject: &Subject<'_>, standby_names: &str) -> (Vec<String>, Ve
     let (Some(model), Ok(names)) = (subject.scene.model(), StandbyNames::parse(standby_names)) else {
         return Default::default();
     };
-    let running = model.members.iter().filter(|member| member.state.as_deref() == Some("running"));
+    let running = model.members.iter().filter(|member| member.is_running());
     let is_listed = |name: &str| names.has_star || names.members.contains(name);
     let listed = running.clone().filter(|member| is_listed(&member.name)).count() as i128;
     let leader = subject.scene.leader();
@@ -398,7 +398,7 @@ fn without_spare(subject: &Subject<'_>, standby_names: &str) -> (Vec<String>, Ve
 /// Settings below `postgresql` of a node's file that replace those of the dynamic configuration.
 ///
 /// Source: patroni/config.py, `Config._build_effective_configuration`, 4.1.5.
-pub(crate) fn overridden_settings(subject: &Subject<'_>) -> Found {
+pub(crate) fn overridden_settings(subject: &Subject<'_>) -> Hits {
     let Some(document) = subject.configuration.and_then(|file| file.document.as_ref()) else { return Ok(Vec::new()) };
     let (Some(local), Some(dynamic)) = (
         document.get("postgresql").and_then(Node::as_mapping),
@@ -453,7 +453,7 @@ fn overridden(own: &Entry, common: &Entry, name: &str) -> Option<Hit> {
 /// `wal_keep_segments` where the server has `wal_keep_size`, and the other way round.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler.get_server_parameters`, 4.1.5.
-pub(crate) fn converted_wal_keep(subject: &Subject<'_>) -> Found {
+pub(crate) fn converted_wal_keep(subject: &Subject<'_>) -> Hits {
     let Some(parameters) = subject.dynamic.and_then(|dynamic| parameters(dynamic.node)) else { return Ok(Vec::new()) };
     let (segments, size) = (parameters.entry("wal_keep_segments"), parameters.entry("wal_keep_size"));
     if segments.or(size).is_none() {
@@ -482,7 +482,7 @@ pub(crate) fn converted_wal_keep(subject: &Subject<'_>) -> Found {
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler.write_postgresql_conf`, and patroni/dcs/__init__.py,
 /// `Cluster.should_enforce_hot_standby_feedback`, 2.1.0 to 4.1.5.
-pub(crate) fn enforced_feedback(subject: &Subject<'_>) -> Found {
+pub(crate) fn enforced_feedback(subject: &Subject<'_>) -> Hits {
     let is_logical = |slot: &Node| {
         let has = |name: &str| slot.get(name).is_some_and(|node| python::truthy(&node.value));
         slot.get("type").map_or(has("database") && has("plugin"), |kind| kind.as_str() == Some("logical"))
@@ -505,7 +505,7 @@ pub(crate) fn enforced_feedback(subject: &Subject<'_>) -> Found {
 }
 
 /// Archiving that is on and has nowhere to go.
-pub(crate) fn idle_archiving(subject: &Subject<'_>) -> Found {
+pub(crate) fn idle_archiving(subject: &Subject<'_>) -> Hits {
     let (keys, sections) = (roles::keys_of_leader(subject, "parameters"), roles::parameters_of_leader(subject));
     let sets = |document: &Node, name: &str| keys.iter().any(|key| document.at(&["postgresql", *key, name]).is_some());
     // What is stored in the DCS is judged once, with all files, any of which may hold the command.

@@ -9,10 +9,9 @@ use patrolint_model::version::PatroniVersion;
 
 use crate::facts::Subject;
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::schema::basebackup::unknown_options;
 use crate::functions::{Hit, bounded, documents, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// Options that Patroni gives initdb itself.
 ///
@@ -76,13 +75,13 @@ const SWITCHES: &[&str] = &[
 ];
 
 /// Options of initdb with which a new cluster cannot be initialised.
-pub(crate) fn initdb_options(subject: &Subject<'_>) -> Found {
+pub(crate) fn initdb_options(subject: &Subject<'_>) -> Hits {
     let options = subject.configuration.and_then(|file| file.document.as_ref()?.at(&["bootstrap", "initdb"]));
     Ok(options.map(|options| unusable(subject, options, OF_INITDB)).unwrap_or_default())
 }
 
 /// Options of pg_basebackup and pg_rewind that Patroni drops, or with which the program fails; `key` names their list.
-pub(crate) fn basebackup_options(subject: &Subject<'_>) -> Found {
+pub(crate) fn basebackup_options(subject: &Subject<'_>) -> Hits {
     let version = subject.release().unwrap_or_else(PatroniVersion::newest);
     let reads_rewind = schema::find(Document::Local, &["postgresql", "rewind"]).is_some_and(|key| key.is_in(version));
     let mut hits = Vec::new();
@@ -108,7 +107,7 @@ const LAUNCHERS: &[&str] = &["env", "envdir", "ionice", "nice", "sudo", "timeout
 /// Backup tools that Patroni calls with options of its own, which they refuse.
 ///
 /// Source: patroni/postgresql/bootstrap.py, `Bootstrap.create_replica` and `Bootstrap._custom_bootstrap`, 2.0.0 to 4.1.5.
-pub(crate) fn refused_options(subject: &Subject<'_>) -> Found {
+pub(crate) fn refused_options(subject: &Subject<'_>) -> Hits {
     // A key below `postgresql` in the node's file replaces that of the dynamic configuration.
     let documents = documents(subject);
     let holder = |path: &[&str]| documents.iter().copied().find(|document| document.at(path).is_some());

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 
 use std::collections::BTreeMap;
 
+use patrolint_model::cluster::ReplicationState;
 use patrolint_model::config::effective::Environment;
 use patrolint_model::config::home::Home;
 use patrolint_model::config::{home, schema as model};
@@ -16,14 +17,13 @@ use patrolint_model::syntax::{edit, python};
 use patrolint_model::version::PatroniVersion;
 
 use crate::facts::{Scene, Subject, bootstrap};
+use crate::functions::Hits;
 use crate::functions::addresses::{advertised, host, is_loopback};
 use crate::functions::schema::values;
 use crate::functions::{Hit, bounded, environment, keys, safety, shown};
 
-type Found = Result<Vec<Hit>, Vec<String>>;
-
 /// Keys of no section, with the nearest known name.
-pub(crate) fn unknown_keys(subject: &Subject<'_>) -> Found {
+pub(crate) fn unknown_keys(subject: &Subject<'_>) -> Hits {
     let newest = PatroniVersion::newest();
     let is_newer = subject.newer_release().is_some();
     let hit = |span: Span, key: &str, section: &str, nearest: &str, is_free: bool, effect: Option<&str>| {
@@ -63,7 +63,7 @@ pub(crate) fn unknown_keys(subject: &Subject<'_>) -> Found {
 }
 
 /// Known keys below a section that does not read them; those of one section that belong to the same place are one finding.
-pub(crate) fn misplaced_keys(subject: &Subject<'_>) -> Found {
+pub(crate) fn misplaced_keys(subject: &Subject<'_>) -> Hits {
     let mut hits: Vec<Hit> = Vec::new();
     let mut groups: Vec<(String, String, Vec<Stranger>)> = Vec::new();
     let (strangers, left_out) = strangers(subject);
@@ -223,7 +223,7 @@ fn strangers(subject: &Subject<'_>) -> (Vec<Stranger>, usize) {
 }
 
 /// Settings of `bootstrap.dcs` that the dynamic configuration contradicts.
-pub(crate) fn bootstrap_drift(subject: &Subject<'_>) -> Found {
+pub(crate) fn bootstrap_drift(subject: &Subject<'_>) -> Hits {
     let (Some(dynamic), Some(file)) = (subject.scene.dynamic(), subject.configuration.and_then(bootstrap)) else {
         return Ok(Vec::new());
     };
@@ -281,7 +281,7 @@ fn is_same(path: &str, one: &Node, two: &Node) -> bool {
 }
 
 /// Addresses for others that lead everybody to their own host.
-pub(crate) fn forbidden_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn forbidden_addresses(subject: &Subject<'_>) -> Hits {
     let Some(file) = subject.configuration else { return Ok(Vec::new()) };
     let Some(document) = file.document.as_ref() else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
@@ -316,7 +316,7 @@ pub(crate) fn forbidden_addresses(subject: &Subject<'_>) -> Found {
 /// Ports in `postgresql.listen` that do not stand at its end.
 ///
 /// Source: patroni/utils.py, `split_host_port`, 4.1.5.
-pub(crate) fn ports_of_several_hosts(subject: &Subject<'_>) -> Found {
+pub(crate) fn ports_of_several_hosts(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|configuration| configuration.document.as_ref());
     let Some(node) = document.and_then(|document| document.at(&["postgresql", "listen"])) else {
         return Ok(Vec::new());
@@ -338,7 +338,7 @@ pub(crate) fn ports_of_several_hosts(subject: &Subject<'_>) -> Found {
 }
 
 /// Listeners that do not have the address under which others connect.
-pub(crate) fn unreachable_listeners(subject: &Subject<'_>) -> Found {
+pub(crate) fn unreachable_listeners(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|configuration| configuration.document.as_ref());
     let mut hits = Vec::new();
     for section in ["restapi", "postgresql"] {
@@ -380,7 +380,7 @@ fn feeds_replicas(subject: &Subject<'_>) -> bool {
 }
 
 fn is_streaming(state: Option<&Node>) -> bool {
-    state.and_then(Node::as_str) == Some("streaming")
+    state.and_then(Node::as_str).map(ReplicationState::named) == Some(ReplicationState::Streaming)
 }
 
 /// Whether REST answers show replicas that stream over the loopback interface, and nothing shows a node on another host.

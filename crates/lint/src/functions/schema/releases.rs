@@ -8,10 +8,10 @@ use patrolint_model::syntax::tree::{Mapping, Node, Value};
 use patrolint_model::version::PatroniVersion;
 
 use crate::facts::Subject;
+use crate::facts::missing::MissingFact;
+use crate::functions::Hits;
 use crate::functions::schema::values::{is_of_type, root};
 use crate::functions::{Hit, keys, safety};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// The releases that read the subject, the deciding one first. Every member reads the dynamic configuration.
 fn readers(subject: &Subject<'_>) -> Vec<PatroniVersion> {
@@ -56,7 +56,7 @@ fn tags_of_other_releases(subject: &Subject<'_>, member: &str) -> Vec<Hit> {
 }
 
 /// Keys that the release does not read; without a known release, those that the newest one no longer reads.
-pub(crate) fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
+pub(crate) fn keys_of_other_releases(subject: &Subject<'_>) -> Hits {
     if let Some(member) = subject.member {
         return Ok(tags_of_other_releases(subject, member));
     }
@@ -108,11 +108,11 @@ pub(crate) fn keys_of_other_releases(subject: &Subject<'_>) -> Found {
         let hit = hit.with("word", keys::word(&spot.entry.value).unwrap_or_default());
         hits.push(hit.with("releases", key.releases_text()));
     });
-    if is_unknown && hits.is_empty() { Err(vec!["the Patroni version is not known".to_owned()]) } else { Ok(hits) }
+    if is_unknown && hits.is_empty() { Err(vec![MissingFact::release()]) } else { Ok(hits) }
 }
 
 /// Keys that have another name now, or will go.
-pub(crate) fn deprecated_keys(subject: &Subject<'_>) -> Found {
+pub(crate) fn deprecated_keys(subject: &Subject<'_>) -> Hits {
     let readers = readers(subject);
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {

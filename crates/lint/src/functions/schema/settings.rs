@@ -11,12 +11,11 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Node, Span, Value};
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::{Hit, documents, keys, roles, shown};
 
-type Found = Result<Vec<Hit>, Vec<String>>;
-
 /// Numbers that Patroni cannot read and replaces by their defaults.
-pub(crate) fn unreadable_integers(subject: &Subject<'_>) -> Found {
+pub(crate) fn unreadable_integers(subject: &Subject<'_>) -> Hits {
     let Some(dynamic) = subject.dynamic else { return Ok(Vec::new()) };
     let mut hits = Vec::new();
     for key in schema::keys_of(Document::Dynamic) {
@@ -37,7 +36,7 @@ pub(crate) fn unreadable_integers(subject: &Subject<'_>) -> Found {
 /// A `synchronous_mode` that counts as off although it looks like a mode.
 ///
 /// Source: patroni/global_config.py, `GlobalConfig.check_mode` and `is_quorum_commit_mode`, 2.0.0 to 4.1.5.
-pub(crate) fn unrecognised_modes(subject: &Subject<'_>) -> Found {
+pub(crate) fn unrecognised_modes(subject: &Subject<'_>) -> Hits {
     let setting = subject.dynamic.and_then(|dynamic| dynamic.node.get("synchronous_mode"));
     let Some(node) = setting.filter(|node| node.value != Value::Null) else { return Ok(Vec::new()) };
     let text = python::str(&node.value).to_lowercase();
@@ -122,7 +121,7 @@ fn kept_megabytes(name: &str, value: &Value) -> Option<i128> {
 }
 
 /// Parameters in the node's own file that count in the dynamic configuration only.
-pub(crate) fn controlled_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn controlled_parameters(subject: &Subject<'_>) -> Hits {
     let Some(file) = subject.configuration.and_then(|configuration| configuration.document.as_ref()) else {
         return Ok(Vec::new());
     };
@@ -160,7 +159,7 @@ pub(crate) fn controlled_parameters(subject: &Subject<'_>) -> Found {
 }
 
 /// Parameters in the dynamic configuration that Patroni replaces by their defaults.
-pub(crate) fn rejected_parameters(subject: &Subject<'_>) -> Found {
+pub(crate) fn rejected_parameters(subject: &Subject<'_>) -> Hits {
     let Some(parameters) = subject.dynamic.and_then(|dynamic| dynamic.node.at(&["postgresql", "parameters"])) else {
         return Ok(Vec::new());
     };
@@ -202,7 +201,7 @@ pub(crate) fn rejected_parameters(subject: &Subject<'_>) -> Found {
 /// `pg_hba` and `pg_ident` that are no lists of texts.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigWriter.writelines`, 4.1.5.
-pub(crate) fn rule_lists(subject: &Subject<'_>) -> Found {
+pub(crate) fn rule_lists(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for (key, node) in sections(subject, "pg_hba").into_iter().chain(sections(subject, "pg_ident")) {
         match &node.value {
@@ -222,7 +221,7 @@ pub(crate) fn rule_lists(subject: &Subject<'_>) -> Found {
 }
 
 /// Parameters that make PostgreSQL lose what it has acknowledged.
-pub(crate) fn unsafe_durability(subject: &Subject<'_>) -> Found {
+pub(crate) fn unsafe_durability(subject: &Subject<'_>) -> Hits {
     let is_synchronous = subject.global.as_ref().is_some_and(|global| global.synchronous_mode);
     let mut hits = Vec::new();
     for (name, values, needs_sync) in [
@@ -256,7 +255,7 @@ pub(crate) fn unsafe_durability(subject: &Subject<'_>) -> Found {
 /// Members that replicate from one another in a circle, or from themselves.
 ///
 /// Source: patroni/postgresql/sync.py, `_ReplicaList._should_cascade`, 3.3.7 and 4.0.6 to 4.1.5.
-pub(crate) fn replication_circles(subject: &Subject<'_>) -> Found {
+pub(crate) fn replication_circles(subject: &Subject<'_>) -> Hits {
     let (Some(model), Some(name)) = (subject.scene.model(), subject.member) else { return Ok(Vec::new()) };
     let upstream = |name: &str| model.member(name)?.tags.as_ref().ok()?.replicatefrom.as_deref();
     let mut circle = vec![name.to_owned()];

@@ -10,20 +10,20 @@ use patrolint_model::syntax::tree::{Mapping, Node, Span, Style, Value};
 use patrolint_model::syntax::{python, yaml};
 use patrolint_model::version::PatroniVersion;
 
+use crate::facts::missing::MissingFact;
 use crate::facts::{Subject, bootstrap};
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::addresses::advertised;
 use crate::functions::fault::{Fault, WrongValue};
 use crate::functions::schema::consequences::consequence;
 use crate::functions::{Hit, UNFORGIVING_RELEASE, environment, keys, safety, shown};
 
-type Found = Result<Vec<Hit>, Vec<String>>;
-
 /// Dynamic settings that other rules judge: the timings and the mode.
 const JUDGED_ELSEWHERE: [&str; 4] = ["ttl", "loop_wait", "retry_timeout", "synchronous_mode"];
 
 /// Values of another type.
-pub(crate) fn type_mismatches(subject: &Subject<'_>) -> Found {
+pub(crate) fn type_mismatches(subject: &Subject<'_>) -> Hits {
     Ok(faults(subject, |fault| match fault {
         Fault::Type(expected) => Some(("expected", expected)),
         _ => None,
@@ -31,7 +31,7 @@ pub(crate) fn type_mismatches(subject: &Subject<'_>) -> Found {
 }
 
 /// Values out of range.
-pub(crate) fn values_out_of_range(subject: &Subject<'_>) -> Found {
+pub(crate) fn values_out_of_range(subject: &Subject<'_>) -> Hits {
     Ok(faults(subject, |fault| match fault {
         Fault::Range(expected) => Some(("expected", expected)),
         _ => None,
@@ -39,7 +39,7 @@ pub(crate) fn values_out_of_range(subject: &Subject<'_>) -> Found {
 }
 
 /// Addresses that lead nowhere.
-pub(crate) fn broken_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn broken_addresses(subject: &Subject<'_>) -> Hits {
     Ok(faults(subject, |fault| match fault {
         Fault::Address(problem) | Fault::HostName(problem) => Some(("problem", problem)),
         _ => None,
@@ -49,7 +49,7 @@ pub(crate) fn broken_addresses(subject: &Subject<'_>) -> Found {
 /// IPv6 addresses whose last part Patroni takes for the port.
 ///
 /// Source: patroni/utils.py, `split_host_port`, 2.0.0 to 4.1.5.
-pub(crate) fn portless_addresses(subject: &Subject<'_>) -> Found {
+pub(crate) fn portless_addresses(subject: &Subject<'_>) -> Hits {
     let mut hits = faults(subject, |fault| match fault {
         Fault::Portless(address) => Some(("address", address)),
         _ => None,
@@ -73,7 +73,7 @@ pub(crate) fn portless_addresses(subject: &Subject<'_>) -> Found {
 }
 
 /// What `patroni --validate-config` refuses although Patroni runs with it.
-pub(crate) fn refused_by_the_validator(subject: &Subject<'_>) -> Found {
+pub(crate) fn refused_by_the_validator(subject: &Subject<'_>) -> Hits {
     let mut hits = faults(subject, |fault| match fault {
         Fault::Validator(reason) => Some(("reason", reason)),
         _ => None,
@@ -109,7 +109,7 @@ pub(crate) fn refused_by_the_validator(subject: &Subject<'_>) -> Found {
 /// What `patroni --validate-config` of some releases refuses by mistake.
 ///
 /// Source: patroni/validator.py, `schema`, each release to 4.1.5.
-pub(crate) fn refused_by_mistake(subject: &Subject<'_>) -> Found {
+pub(crate) fn refused_by_mistake(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|file| file.document.as_ref());
     // A cluster that runs has passed the validator, or does without.
     let Some(document) = document.filter(|_| subject.scene.dynamic().is_none()) else { return Ok(Vec::new()) };
@@ -136,7 +136,7 @@ pub(crate) fn refused_by_mistake(subject: &Subject<'_>) -> Found {
     if candidates.is_empty() {
         return Ok(Vec::new());
     }
-    let version = subject.release().ok_or_else(|| vec!["the Patroni version is not known".to_owned()])?;
+    let version = subject.release().ok_or_else(|| vec![MissingFact::release()])?;
     let refuses = |releases: &str| releases.split('|').any(|range| version.fulfils(range) == Ok(true));
     let hit = |(path, node, _): (&str, &Node, &str)| {
         let hit = Hit::at(node.span, "").with("path", path.to_owned()).with("value", shown(node));
@@ -149,7 +149,7 @@ pub(crate) fn refused_by_mistake(subject: &Subject<'_>) -> Found {
 /// does it, that is enough.
 ///
 /// Source: patroni/config.py, `Config.__init__` and `_build_effective_configuration`, 2.0.0 to 4.1.5.
-pub(crate) fn raising_configurations(subject: &Subject<'_>) -> Found {
+pub(crate) fn raising_configurations(subject: &Subject<'_>) -> Hits {
     let Some(file) = subject.configuration else { return Ok(Vec::new()) };
     let Some(document) = file.document.as_ref().filter(|document| document.as_mapping().is_some()) else {
         return Ok(Vec::new());
@@ -177,7 +177,7 @@ pub(crate) fn raising_configurations(subject: &Subject<'_>) -> Found {
 }
 
 /// Keys that a node does not start without.
-pub(crate) fn missing_keys(subject: &Subject<'_>) -> Found {
+pub(crate) fn missing_keys(subject: &Subject<'_>) -> Hits {
     if !subject.is_whole() {
         return Ok(Vec::new());
     }
@@ -193,7 +193,7 @@ pub(crate) fn missing_keys(subject: &Subject<'_>) -> Found {
 }
 
 /// The same in a file that is completed elsewhere, in one finding.
-pub(crate) fn keys_from_elsewhere(subject: &Subject<'_>) -> Found {
+pub(crate) fn keys_from_elsewhere(subject: &Subject<'_>) -> Hits {
     let file = subject.configuration.filter(|file| file.document.as_ref().is_some_and(|it| it.as_mapping().is_some()));
     // A container without a file of its own here has one in its image.
     let has_file = file.is_some_and(|file| file.files().is_some());
@@ -234,7 +234,7 @@ fn replaced_by(subject: &Subject<'_>, spot: &Spot<'_>) -> Option<&'static str> {
 }
 
 /// Keys that do nothing because another one is missing, or replaces them.
-pub(crate) fn keys_without_effect(subject: &Subject<'_>) -> Found {
+pub(crate) fn keys_without_effect(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {
         // Of two names of one setting PTL123 reports the older one.

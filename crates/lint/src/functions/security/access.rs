@@ -7,15 +7,14 @@ use patrolint_model::syntax::tree::{Node, Value};
 use patrolint_model::version::PatroniVersion;
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::addresses::{host, is_loopback};
 use crate::functions::{Hit, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// REST APIs that take unsafe requests from everybody who reaches the port, and settings that look as if they limited it.
 ///
 /// Source: patroni/api.py, `RestApiServer.check_access`, `check_auth_header` and `_build_allowlist`, 2.0.0 to 4.1.5.
-pub(crate) fn open_rest_apis(subject: &Subject<'_>) -> Found {
+pub(crate) fn open_rest_apis(subject: &Subject<'_>) -> Hits {
     let document = subject.configuration.and_then(|file| file.document.as_ref());
     let Some(section) = document.and_then(|document| document.get("restapi")) else { return Ok(Vec::new()) };
     let Some(listen) = section.get("listen") else { return Ok(Vec::new()) };

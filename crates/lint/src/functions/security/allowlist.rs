@@ -11,6 +11,7 @@ use patrolint_model::syntax::tree::Node;
 
 use crate::facts::{Scene, Subject, bootstrap};
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::addresses::{advertised, host};
 
 /// A member that can send `POST /failsafe`.
@@ -23,7 +24,7 @@ struct Sender {
 /// The other members whose `addresses` the allowlist of the node lacks, with their `names`, if failsafe mode is on.
 ///
 /// Source: patroni/api.py, `RestApiHandler.do_POST_failsafe`, `RestApiServer.check_access` and `_build_allowlist`, 3.0.1 to 4.1.5.
-pub(crate) fn refused_failsafe_senders(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_failsafe_senders(subject: &Subject<'_>) -> Hits {
     Ok(Vec::from_iter(refused(subject)))
 }
 

@@ -12,6 +12,7 @@ use patrolint_repositories::services::{Host, Mention, Service, ServiceKind, Site
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::services::{label, merged};
 
 /// Why an address does not lead to etcd.
@@ -25,7 +26,7 @@ pub(super) struct Miss<'a> {
 }
 
 /// The addresses of etcd that fail, as `kind`, `asked`, `listened`, `is_advertised`, `is_total` and `is_certain`.
-pub(crate) fn unserved_addresses(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn unserved_addresses(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for cluster in &subject.scene.deployed {
         let of_node = |node: &DeployedNode<'_>| {
@@ -147,7 +148,7 @@ fn mismatch(asked: &Url, listened: &Url, is_remote: bool) -> Option<&'static str
 }
 
 /// The nodes that use the v2 API of servers that all lack it, with `version`, `is_removed`, `is_disabled` and `is_certain`.
-pub(crate) fn missing_v2_api(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn missing_v2_api(subject: &Subject<'_>) -> Hits {
     let is_mentioned = subject.scene.snapshot.services.mentions.contains(&Mention::EtcdV2);
     let lacks_api = |server: &&Service| match server.settings.get("enable-v2") {
         _ if Some((3, 6)) <= server.version => true,

@@ -11,6 +11,7 @@ use patrolint_repositories::services::{Host, Service, ServiceKind, Site};
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::services::etcd_clients::miss;
 use crate::functions::services::{label, merged};
 
@@ -19,7 +20,7 @@ const PEER_URLS: &str = "initial-advertise-peer-urls";
 const TOKEN: &str = "initial-cluster-token";
 
 /// Each mistake as `kind`, with `name`, `own`, `other` and `is_certain`.
-pub(crate) fn inconsistent_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn inconsistent_members(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for site in subject.scene.deployed.iter().map(|cluster| cluster.site) {
         let servers: Vec<(&Host, &Service)> = site.services(ServiceKind::Etcd).collect();

@@ -8,6 +8,7 @@ use patrolint_repositories::services::{Host, ServiceKind, SiteKind, is_local};
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::services::{label, merged};
 
 /// So many databases of one PgBouncer are compared.
@@ -20,7 +21,7 @@ struct Listeners {
 }
 
 /// Each address without a listener, as `database`, `host`, `port`, `program`, `ports` and `is_certain`.
-pub(crate) fn unserved_databases(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn unserved_databases(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for cluster in &subject.scene.deployed {
         let mut found = Vec::new();

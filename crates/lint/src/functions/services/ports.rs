@@ -5,6 +5,7 @@ use patrolint_repositories::services::{Host, Port, ServiceKind, SiteKind, is_loc
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::services::{label, merged};
 
 /// So many ports of one site are compared.
@@ -20,7 +21,7 @@ struct Listener<'a> {
 }
 
 /// Each port that is opened twice, as `port`, `first`, `second`, `host` and `is_certain`.
-pub(crate) fn shared_ports(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn shared_ports(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     // Files that only lie together do not say which host gets them.
     for cluster in subject.scene.deployed.iter().filter(|cluster| cluster.site.kind != SiteKind::Folder) {

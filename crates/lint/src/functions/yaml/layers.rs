@@ -9,11 +9,10 @@ use patrolint_model::syntax::tree::{Span, Value};
 
 use crate::facts::Subject;
 use crate::functions::Hit;
-
-type Found = Result<Vec<Hit>, Vec<String>>;
+use crate::functions::Hits;
 
 /// Settings of a configuration file that a variable overrides.
-pub(crate) fn overriding_variables(subject: &Subject<'_>) -> Found {
+pub(crate) fn overriding_variables(subject: &Subject<'_>) -> Hits {
     Ok(overridden(subject, |by| match by {
         Origin::Written { layer: Layer::Environment(name), .. } => Some(("name", name.clone())),
         _ => None,
@@ -21,7 +20,7 @@ pub(crate) fn overriding_variables(subject: &Subject<'_>) -> Found {
 }
 
 /// Settings of a file that a later file of the directory overrides.
-pub(crate) fn overridden_parts(subject: &Subject<'_>) -> Found {
+pub(crate) fn overridden_parts(subject: &Subject<'_>) -> Hits {
     let name = |source: SourceId| subject.scene.snapshot.sources.get(source).name.clone();
     Ok(overridden(subject, |by| match by {
         Origin::Written { layer: Layer::File, span } => Some(("file", name(span.source))),

@@ -13,15 +13,14 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Node, Span, Style, Value};
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::{Hit, keys, shown};
-
-type Found = Result<Vec<Hit>, Vec<String>>;
 
 /// A part of a setting's place: a key, or an index of a list.
 type Step<'a> = Cow<'a, str>;
 
 /// Plain scalars with colons that became base-60 numbers.
-pub(crate) fn sexagesimal_integers(subject: &Subject<'_>) -> Found {
+pub(crate) fn sexagesimal_integers(subject: &Subject<'_>) -> Hits {
     // Where Patroni needs a number, quotes would turn a value that works into one that it drops.
     let takes_number = |value: Span| {
         let mut takes_number = false;
@@ -47,7 +46,7 @@ pub(crate) fn sexagesimal_integers(subject: &Subject<'_>) -> Found {
 }
 
 /// Plain scalars with a leading zero that became octal numbers of another value.
-pub(crate) fn octal_integers(subject: &Subject<'_>) -> Found {
+pub(crate) fn octal_integers(subject: &Subject<'_>) -> Hits {
     Ok(scalars(subject, |path, node, raw| {
         let Value::Int(number) = node.value else { return None };
         let digits = raw.trim_start_matches(['+', '-']);
@@ -63,7 +62,7 @@ pub(crate) fn octal_integers(subject: &Subject<'_>) -> Found {
 }
 
 /// Secrets that are numbers, booleans or dates, where Patroni reads a secret.
-pub(crate) fn secrets_of_other_types(subject: &Subject<'_>) -> Found {
+pub(crate) fn secrets_of_other_types(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {
         let (Some(key), Value::Secret(secret)) = (spot.key, &spot.entry.value.value) else { return };
@@ -78,7 +77,7 @@ pub(crate) fn secrets_of_other_types(subject: &Subject<'_>) -> Found {
 }
 
 /// Secrets and commands that end at a `#` that was meant to belong to them: a comment has a blank after it.
-pub(crate) fn values_cut_by_comments(subject: &Subject<'_>) -> Found {
+pub(crate) fn values_cut_by_comments(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {
         let node = &spot.entry.value;
@@ -103,7 +102,7 @@ pub(crate) fn values_cut_by_comments(subject: &Subject<'_>) -> Found {
 }
 
 /// Names that are numbers, booleans or dates.
-pub(crate) fn float_identifiers(subject: &Subject<'_>) -> Found {
+pub(crate) fn float_identifiers(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {
         let node = &spot.entry.value;
@@ -117,7 +116,7 @@ pub(crate) fn float_identifiers(subject: &Subject<'_>) -> Found {
 }
 
 /// Dates that no person meant as such.
-pub(crate) fn date_scalars(subject: &Subject<'_>) -> Found {
+pub(crate) fn date_scalars(subject: &Subject<'_>) -> Hits {
     Ok(scalars(subject, |path, node, raw| {
         let is_stored = path.first().is_some_and(|section| section == "tags")
             || path.iter().any(|part| part == "labels")
@@ -128,7 +127,7 @@ pub(crate) fn date_scalars(subject: &Subject<'_>) -> Found {
 }
 
 /// Keys that are not strings.
-pub(crate) fn boolean_keys(subject: &Subject<'_>) -> Found {
+pub(crate) fn boolean_keys(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     if let Some(document) = subject.configuration.and_then(|configuration| configuration.document.as_ref()) {
         collect_keys(subject, document, "", &mut hits);
@@ -154,7 +153,7 @@ fn collect_keys(subject: &Subject<'_>, node: &Node, section: &str, hits: &mut Ve
 
 /// Characters that look like a blank, a quote or a hyphen, or like nothing, in keys and settings; in free texts, and where
 /// an escape spells them, they are meant.
-pub(crate) fn suspicious_characters(subject: &Subject<'_>) -> Found {
+pub(crate) fn suspicious_characters(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     let mut look = |node: &Node, spot: &Spot<'_>, is_key: bool| {
         let source = subject.scene.snapshot.sources.get(node.span.source);
@@ -227,7 +226,7 @@ pub(crate) fn suspicious(text: &str) -> Option<(usize, char, &'static str)> {
 }
 
 /// Texts that mean "no" to people and true to Python.
-pub(crate) fn strings_used_as_booleans(subject: &Subject<'_>) -> Found {
+pub(crate) fn strings_used_as_booleans(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     keys::visit(subject, &mut |spot| {
         let Value::String(text) = &spot.entry.value.value else { return };
@@ -242,7 +241,7 @@ pub(crate) fn strings_used_as_booleans(subject: &Subject<'_>) -> Found {
 }
 
 /// Placeholders in settings that no shell and no PostgreSQL replaces: one finding for a file.
-pub(crate) fn template_leftovers(subject: &Subject<'_>) -> Found {
+pub(crate) fn template_leftovers(subject: &Subject<'_>) -> Hits {
     /// With so many `<names>` a file is a form for people to fill in, and not a configuration with a forgotten value.
     const MIN_BLANKS_OF_A_FORM: usize = 3;
     let (blanks, only_passwords) = (Cell::new(0), Cell::new(true));

@@ -10,11 +10,12 @@ use patrolint_model::syntax::tree::{Entry, Node, Value};
 
 use crate::facts::Subject;
 use crate::findings::place;
+use crate::functions::Hits;
 use crate::functions::yaml::scalars::suspicious;
 use crate::functions::{Hit, bounded, shown};
 
 /// The file cannot be loaded.
-pub(crate) fn parse_error(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn parse_error(subject: &Subject<'_>) -> Hits {
     let Some(error) = subject.configuration.and_then(|configuration| configuration.error.as_ref()) else {
         return Ok(Vec::new());
     };
@@ -32,7 +33,7 @@ pub(crate) fn parse_error(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>
 }
 
 /// The file is empty, or its root is not a mapping.
-pub(crate) fn not_a_mapping(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn not_a_mapping(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for file in files(subject) {
         let kind = match file.document.as_ref().map(|document| &document.value) {
@@ -47,7 +48,7 @@ pub(crate) fn not_a_mapping(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Strin
 }
 
 /// A key that stands twice in one mapping.
-pub(crate) fn duplicate_keys(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn duplicate_keys(subject: &Subject<'_>) -> Hits {
     let mut hits = Vec::new();
     for document in files(subject).iter().filter_map(|file| file.document.as_ref()) {
         collect_duplicates(document, &mut hits);
@@ -56,7 +57,7 @@ pub(crate) fn duplicate_keys(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<Stri
 }
 
 /// Sections with nothing below them, whose keys stand beside them.
-pub(crate) fn empty_sections(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn empty_sections(subject: &Subject<'_>) -> Hits {
     let (mut hits, root) = (Vec::new(), Section { document: Document::Local, path: Vec::new() });
     let documents = files(subject).iter().filter_map(|file| file.document.as_ref());
     let left_out = documents.map(|document| collect_empty_sections(document, &root, "", &mut hits)).sum();

@@ -11,6 +11,7 @@ use serde_json::Value;
 use patrolint_formats::consul_health::{autopilot_problem, gossip_problem};
 use patrolint_formats::dcs_server::DcsServer;
 
+use crate::client::FailureKind;
 use crate::client::consul::Consul;
 use crate::client::{OnlineError, server_words};
 
@@ -39,12 +40,12 @@ impl Consul {
             join3(self.json("/v1/status/peers"), self.json("/v1/agent/members"), autopilot_then_leader).await;
         let peers = match peers {
             Ok(peers) => peers,
-            Err(OnlineError::Server { endpoint, reason }) if reason.contains("No known Consul servers") => {
+            Err(OnlineError::Server { endpoint, kind: FailureKind::Reported("No known Consul servers"), .. }) => {
                 let error = Some("this agent reaches no Consul server".to_owned());
                 return vec![DcsServer { endpoint, error, ..DcsServer::default() }];
             }
             // The agent is all that is known, and it may be no server.
-            Err(OnlineError::Server { endpoint, reason } | OnlineError::Denied { endpoint, reason }) => {
+            Err(OnlineError::Server { endpoint, reason, .. } | OnlineError::Denied { endpoint, reason, .. }) => {
                 let not_checked = Some(format!("the agent did not list Consul's servers ({reason})"));
                 return vec![DcsServer { endpoint, not_checked, ..DcsServer::default() }];
             }

@@ -24,6 +24,8 @@ use tokio_postgres::config::{ChannelBinding, SslMode as DriverSslMode, SslNegoti
 use tokio_postgres::error::SqlState;
 use tokio_postgres::{Client, Config, SimpleQueryMessage};
 
+use patrolint_model::probe::LoginFailure;
+
 use crate::client::Pending;
 use crate::client::address::Address;
 use crate::client::postgresql::login::Login;
@@ -137,6 +139,26 @@ pub(crate) enum SqlError {
     Protocol,
 }
 
+impl SqlError {
+    /// What the failure of a login shows about the server.
+    pub fn kind(&self) -> LoginFailure {
+        match self {
+            Self::Unreachable(_) | Self::Timeout(_) => LoginFailure::Silence,
+            Self::TooMany => LoginFailure::NoRoom,
+            Self::NotReady => LoginFailure::NotReady,
+            Self::Password => LoginFailure::Password,
+            Self::Withheld | Self::NoPassword | Self::Pooler | Self::Hba | Self::Role => LoginFailure::Credentials,
+            Self::NoAddress
+            | Self::Tls(_)
+            | Self::Pod(_)
+            | Self::Denied
+            | Self::Cancelled
+            | Self::State(_)
+            | Self::Protocol => LoginFailure::Other,
+        }
+    }
+}
+
 /// A connection to one database.
 pub(crate) struct Session {
     client: Client,
@@ -167,7 +189,7 @@ impl Session {
         let attempt = |mode| Self::attempt(server, login, purpose, mode, limit);
         let attempts = async {
             // As libpq does, the modes `prefer` and `allow` try the other kind of connection if pg_hba.conf refuses the first.
-            // libpq also gives up TLS if the handshake fails. We do not, because OpenSSL might have succeeded where we failed.
+            // libpq also gives up TLS if the handshake fails. We do not, because the password would then travel in plain text.
             let (first, second) = match login.ssl.mode {
                 _ if server.socket_directory.is_some() => (SslMode::Disable, None),
                 SslMode::Prefer => (SslMode::Prefer, Some(SslMode::Disable)),

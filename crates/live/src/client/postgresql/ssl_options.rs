@@ -52,6 +52,7 @@ impl Ssl {
             // With authorities, libpq verifies the certificate in every mode.
             insecure: root.is_none(),
             any_name: mode != SslMode::VerifyFull,
+            needs_root: true,
             revocation_file: revocation("sslcrl"),
             revocation_directory: revocation("sslcrldir"),
             authorities,
@@ -112,7 +113,7 @@ fn is_met(name: &str, value: &str, mode: SslMode) -> bool {
         "channel_binding" => matches!(value, "disable" | "prefer" | "require"),
         "gssencmode" => matches!(value, "disable" | "prefer"),
         "sslcertmode" => matches!(value, "disable" | "allow"),
-        "sslnegotiation" => value == "postgres" || value == "direct" && mode >= SslMode::Require,
+        "sslnegotiation" => value == "postgres" || (value == "direct" && mode >= SslMode::Require),
         "ssl" | "requiressl" => value == "0" || mode >= SslMode::Require,
         "ssl_min_protocol_version" => {
             ["TLSv1", "TLSv1.1", "TLSv1.2", "TLSv1.3"].iter().any(|version| version.eq_ignore_ascii_case(value))

@@ -5,8 +5,10 @@ use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
+use openssl::hash::MessageDigest;
+use openssl::nid::Nid;
+use openssl::x509::{X509, X509Ref};
 use serde_json::{Value, json};
-use sha2::{Digest, Sha256};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_postgres::tls::{ChannelBinding, TlsConnect, TlsStream};
@@ -32,8 +34,8 @@ impl<T: AsyncRead + AsyncWrite + Unpin + Send> Stream for T {}
 /// A connection on which nothing but the negotiation of TLS has happened.
 pub(super) struct Wire {
     stream: Box<dyn Stream>,
-    /// The server's certificate in DER, if the connection is encrypted.
-    certificate: Option<Vec<u8>>,
+    /// The server's certificate, if the connection is encrypted.
+    certificate: Option<X509>,
     received_bytes: usize,
     /// Whether the driver's next write, its startup message, is dropped.
     has_started: bool,
@@ -60,7 +62,7 @@ impl Wire {
         match stream.read_u8().await {
             Ok(b'S') => {
                 let stream = tls::handshake(stream, host, ssl, address.gets_secrets()).await?;
-                let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first).map(|it| it.to_vec());
+                let certificate = stream.ssl().peer_certificate();
                 Ok(Self::new(stream, certificate))
             }
             Ok(b'N') if mode == SslMode::Prefer => Ok(Self::new(stream, None)),
@@ -79,7 +81,7 @@ impl Wire {
         Err(io::ErrorKind::Unsupported.into())
     }
 
-    fn new(stream: impl Stream + 'static, certificate: Option<Vec<u8>>) -> Self {
+    fn new(stream: impl Stream + 'static, certificate: Option<X509>) -> Self {
         Self { stream: Box::new(stream), certificate, received_bytes: 0, has_started: false }
     }
 
@@ -89,8 +91,8 @@ impl Wire {
 
     /// The section `tls` of a probe.
     pub(super) fn certificate_facts(&self) -> Option<Value> {
-        let der = self.certificate.as_ref()?;
-        Some(json!({"not_after": certificate::not_after(der)?, "names": certificate::names(der)}))
+        let own = self.certificate.as_ref()?;
+        Some(json!({"not_after": certificate::not_after(own)?, "names": certificate::names(own)}))
     }
 
     /// Sends the startup message of a physical standby in place of the driver's, which cannot have the parameter `replication`.
@@ -144,11 +146,20 @@ impl Drop for Wire {
 }
 
 impl TlsStream for Wire {
-    /// Right for certificates that are signed with SHA-256 or a weaker hash (RFC 5929). With others the login fails.
     fn channel_binding(&self) -> ChannelBinding {
-        let of_certificate = |der: &Vec<u8>| ChannelBinding::tls_server_end_point(Sha256::digest(der).to_vec());
-        self.certificate.as_ref().map_or_else(ChannelBinding::none, of_certificate)
+        let hash = self.certificate.as_deref().and_then(binding_hash);
+        hash.map_or_else(ChannelBinding::none, ChannelBinding::tls_server_end_point)
     }
+}
+
+/// The hash of a certificate, made with the algorithm of its signature but at least with SHA-256 (RFC 5929, section 4.1).
+fn binding_hash(certificate: &X509Ref) -> Option<Vec<u8>> {
+    let algorithm = match certificate.signature_algorithm().object().nid().signature_algorithms()?.digest {
+        // RSA-PSS names its hash in a parameter, which is SHA-256 as a rule.
+        Nid::MD5 | Nid::SHA1 | Nid::UNDEF => MessageDigest::sha256(),
+        algorithm => MessageDigest::from_nid(algorithm)?,
+    };
+    Some(certificate.digest(algorithm).ok()?.to_vec())
 }
 
 /// Hands the driver a connection as it is.

@@ -1,45 +1,88 @@
-//! TLS as Patroni's clients have it: the authorities of the settings, and the own certificate for servers that may see it.
-//!
-//! Patroni uses OpenSSL, which accepts more certificates and keys than rustls. The modules here close the gaps that can be closed
-//! without verifying less, and `explain` names the others. They also refuse the chains that only rustls would accept.
+//! TLS for every client, from OpenSSL, which Patroni and libpq use, too. This folder only passes on the settings and explains failures.
 
-mod authorities;
-mod chain;
 mod failure;
 mod identity;
-mod p521;
-mod revocation;
-mod signature;
-mod verifier;
+mod trust;
 
-use std::sync::{Arc, LazyLock};
+use std::io;
+use std::net::IpAddr;
+use std::pin::Pin;
 
-use reqwest::ClientBuilder;
-use rustls::ClientConfig;
-use rustls::crypto::CryptoProvider;
-use rustls::sign::SingleCertAndKey;
+use openssl::error::ErrorStack;
+use openssl::ssl::{ConnectConfiguration, SslConnector, SslConnectorBuilder, SslContextBuilder, SslMethod, SslVersion};
+use openssl::x509::verify::X509CheckFlags;
+use tokio::net::TcpStream;
+use tokio_openssl::SslStream;
 
 use patrolint_formats::input::files;
 
 use crate::client::OnlineError;
 use crate::client::settings::Tls;
-pub(crate) use crate::client::tls::failure::{explain, may_want_certificate};
-use crate::client::tls::verifier::Verifier;
+use crate::client::tls::failure::HandshakeError;
+pub(crate) use crate::client::tls::failure::{CertificateFault, TlsFailure};
+pub(crate) use crate::client::tls::identity::read_key;
+#[cfg(feature = "kubernetes")]
+pub(crate) use crate::client::tls::trust::authorities_in_der;
 
 /// The largest file of certificates or keys, and the largest kubeconfig, in bytes.
 const MAX_FILE_BYTES: u64 = 4 << 20;
 
-/// The cryptography of ring.
-#[expect(deprecated, reason = "ring has no post-quantum key exchange, which only a server that offers no other needs")]
-pub(crate) static RING: LazyLock<CryptoProvider> = LazyLock::new(rustls::crypto::ring::default_provider);
+/// A client with these settings.
+///
+/// # Errors
+///
+/// A file that the settings name is unusable.
+pub(crate) fn client(tls: &Tls) -> Result<SslConnectorBuilder, OnlineError> {
+    let mut client = SslConnector::builder(SslMethod::tls_client())?;
+    configure(&mut client, tls)?;
+    Ok(client)
+}
 
-/// The same with the curve that it lacks.
-static PROVIDER: LazyLock<CryptoProvider> = LazyLock::new(|| p521::add_to(RING.clone()));
+/// Applies the settings to a client that another library has made.
+///
+/// # Errors
+///
+/// A file that the settings name is unusable.
+pub(crate) fn configure(client: &mut SslContextBuilder, tls: &Tls) -> Result<(), OnlineError> {
+    // Python and libpq have the same minimum.
+    client.set_min_proto_version(Some(SslVersion::TLS1_2))?;
+    trust::configure(client, tls)?;
+    match &tls.certificate {
+        Some(certificate_file) => identity::configure(client, certificate_file, tls),
+        None => Ok(()),
+    }
+}
 
-/// Makes ring the cryptography of TLS, for every client.
-pub fn use_ring() {
-    // The only error is that there is one already.
-    let _ = PROVIDER.clone().install_default();
+/// Encrypts a connection to the server with this name or IP address.
+///
+/// # Errors
+///
+/// The handshake fails. [`TlsFailure::find`] tells why.
+pub(crate) async fn connect(client: &SslConnector, host: &str, stream: TcpStream) -> io::Result<SslStream<TcpStream>> {
+    let mut connection = client.configure()?;
+    expect_server(&mut connection, host)?;
+    let mut stream = SslStream::new(connection.into_ssl(host)?, stream)?;
+    match Pin::new(&mut stream).connect().await {
+        Ok(()) => Ok(stream),
+        Err(error) => Err(io::Error::other(HandshakeError { error, verification: stream.ssl().verify_result() })),
+    }
+}
+
+/// Sets the name that the server's certificate must have. The default does not know the brackets of an IPv6 address in a URL.
+///
+/// # Errors
+///
+/// The host is not a valid name.
+pub(crate) fn expect_server(connection: &mut ConnectConfiguration, host: &str) -> Result<(), ErrorStack> {
+    connection.set_verify_hostname(false);
+    connection.param_mut().set_hostflags(X509CheckFlags::NO_PARTIAL_WILDCARDS);
+    match host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        Ok(address) => {
+            connection.set_use_server_name_indication(false);
+            connection.param_mut().set_ip(address)
+        }
+        Err(_) => connection.param_mut().set_host(host.trim_end_matches('.')),
+    }
 }
 
 /// A file that the settings name.
@@ -50,39 +93,18 @@ pub fn use_ring() {
 pub(crate) fn read(name: &str) -> Result<Vec<u8>, OnlineError> {
     files::read_regular(name, MAX_FILE_BYTES).map_err(|error| {
         let is_systems = error.raw_os_error().is_some();
-        let reason = if is_systems { error.kind().to_string() } else { error.to_string() };
-        OnlineError::File { name: name.to_owned(), reason }
+        unusable(name, if is_systems { error.kind().to_string() } else { error.to_string() })
     })
-}
-
-/// Adds the settings to a client; the own certificate only if the servers may see it.
-///
-/// # Errors
-///
-/// A file that the settings name is unusable.
-pub(crate) fn add(tls: &Tls, shows_certificate: bool, client: ClientBuilder) -> Result<ClientBuilder, OnlineError> {
-    Ok(client.tls_backend_preconfigured(client_config(tls, shows_certificate)?))
-}
-
-/// A client with these settings, and with the own certificate if the server may see it.
-///
-/// # Errors
-///
-/// A file that the settings name is unusable.
-pub(crate) fn client_config(tls: &Tls, shows_certificate: bool) -> Result<ClientConfig, OnlineError> {
-    let config = ClientConfig::builder_with_provider(Arc::new(PROVIDER.clone()))
-        .with_safe_default_protocol_versions()
-        .expect("ring has ciphers for TLS 1.2 and 1.3")
-        .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Verifier::of(tls)?));
-    let Some(certificate) = tls.certificate.as_deref().filter(|_| shows_certificate) else {
-        return Ok(config.with_no_client_auth());
-    };
-    Ok(config.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(identity::load(certificate, tls)?))))
 }
 
 fn unusable(name: &str, reason: impl ToString) -> OnlineError {
     OnlineError::File { name: name.to_owned(), reason: reason.to_string() }
+}
+
+impl From<ErrorStack> for OnlineError {
+    fn from(errors: ErrorStack) -> Self {
+        Self::Settings(format!("OpenSSL cannot use the TLS settings ({})", failure::reason_of(&errors)))
+    }
 }
 
 #[cfg(test)]

@@ -5,23 +5,21 @@ mod session;
 
 use std::cell::RefCell;
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use rustls::client::verify_server_name;
-use rustls::pki_types::ServerName;
-use rustls::server::ParsedCertificate;
+use openssl::ssl::{SslConnector, SslConnectorBuilder};
+use openssl::x509::X509VerifyResult;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
-use tokio_rustls::TlsConnector;
 
 use patrolint_formats::dcs_server::DcsServer;
 
 use crate::client::address::{Address, Hidden, Voucher};
 use crate::client::clock::Stopwatch;
 use crate::client::settings::{Limits, ZooKeeper as Settings};
+use crate::client::tls::TlsFailure;
 use crate::client::zookeeper::session::{Node, Reply, Servers, Session, SessionError, Stream};
 use crate::client::{DcsReader, Keys, OnlineError, Pending, StoredKey, first, server_words, tls};
 
@@ -46,7 +44,7 @@ pub(crate) struct ZooKeeper {
     endpoints: Vec<Address>,
     /// What precedes all paths.
     chroot: String,
-    tls: Option<TlsConnector>,
+    tls: Option<SslConnector>,
     is_verified: bool,
     auth: Vec<(String, Hidden)>,
 }
@@ -61,12 +59,12 @@ impl ZooKeeper {
         let (hosts, chroot) = hosts.split_at(hosts.find('/').unwrap_or(hosts.len()));
         let endpoints = hosts.split(',').filter(|host| !host.is_empty()).map(address).collect::<Result<Vec<_>, _>>()?;
         // All servers are configured, so all may see the own certificate.
-        let config = settings.tls.as_ref().map(|settings| tls::client_config(settings, true)).transpose()?;
+        let client = settings.tls.as_ref().map(tls::client).transpose()?;
         Ok(Self {
             limits,
             endpoints,
             chroot: chroot.split('/').filter(|name| !name.is_empty()).flat_map(|name| ["/", name]).collect(),
-            tls: config.map(|config| Arc::new(config).into()),
+            tls: client.map(SslConnectorBuilder::build),
             is_verified: settings.tls.as_ref().is_some_and(|tls| !tls.insecure),
             auth: settings.auth.clone(),
         })
@@ -75,13 +73,11 @@ impl ZooKeeper {
     /// Adds TLS, if the settings have it.
     async fn secure(&self, stream: TcpStream, endpoint: &Address) -> io::Result<(Box<dyn Stream>, Voucher)> {
         let Some(connector) = &self.tls else { return Ok((Box::new(stream), Voucher::default())) };
-        let name = server_name(endpoint).ok_or(io::ErrorKind::InvalidInput)?;
-        let stream = connector.connect(name.clone(), stream).await?;
+        let (host, _) = endpoint.host_and_port().ok_or(io::ErrorKind::InvalidInput)?;
+        let stream = tls::connect(connector, host, stream).await?;
         // Like Patroni, patrolint reads from a server whose certificate has another name. But such a server has not proved which
         // one it is, so the members that it names get no credentials.
-        let certificate = stream.get_ref().1.peer_certificates().and_then(<[_]>::first);
-        let certificate = certificate.and_then(|der| ParsedCertificate::try_from(der).ok());
-        let has_name = certificate.is_some_and(|certificate| verify_server_name(&certificate, &name).is_ok());
+        let has_name = stream.ssl().verify_result() == X509VerifyResult::OK;
         Ok((Box::new(stream), endpoint.voucher(self.is_verified && has_name)))
     }
 
@@ -93,7 +89,7 @@ impl ZooKeeper {
             self.secure(stream, endpoint).await.map_err(|error| endpoint.fails(tls_fails(&error)))?;
         let mut session = match Session::open(stream, servers, self.limits.dcs_bytes).await {
             Ok(session) => session,
-            Err(SessionError::Io(error)) if tls::explain(&error).is_none() => return Ok(None),
+            Err(SessionError::Io(error)) if TlsFailure::find(&error).is_none() => return Ok(None),
             Err(error) => return Err(failure(endpoint, error)),
         };
         self.prepare(&mut session, endpoint).await.map_err(|error| failure(endpoint, error))?;
@@ -283,14 +279,15 @@ fn address(host: &str) -> Result<Address, OnlineError> {
     let has_port = host.rsplit_once(':').is_some_and(|(_, port)| port.bytes().all(|byte| byte.is_ascii_digit()));
     let url = if has_port { format!("zookeeper://{host}") } else { format!("zookeeper://{host}:2181") };
     let address = Address::configured(&url);
-    match server_name(&address).is_some() && !host.contains('@') {
+    match address.host_and_port().is_some_and(|(host, _)| is_host(host)) && !host.contains('@') {
         true => Ok(address),
         false => Err(OnlineError::Settings("zookeeper.hosts contains an item that is not a host address".to_owned())),
     }
 }
 
-fn server_name(endpoint: &Address) -> Option<ServerName<'static>> {
-    ServerName::try_from(endpoint.host_and_port()?.0.to_owned()).ok()
+/// Whether a text can be a host name or an IP address.
+fn is_host(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.:".contains(&byte))
 }
 
 fn tls_fails(error: &io::Error) -> String {
@@ -307,7 +304,7 @@ fn forbidden(endpoint: &Address, path: &str) -> OnlineError {
 fn failure(endpoint: &Address, error: SessionError) -> OnlineError {
     match error {
         SessionError::AuthFailed => endpoint.denies(error.to_string()),
-        SessionError::Io(error) if tls::explain(&error).is_some() => endpoint.fails(tls_fails(&error)),
+        SessionError::Io(error) if TlsFailure::find(&error).is_some() => endpoint.fails(tls_fails(&error)),
         SessionError::Io(error) => endpoint.fails(server_words::cause(&error)),
         error => endpoint.fails(error.to_string()),
     }

@@ -7,6 +7,7 @@ use crate::config::effective::merge::Merger;
 use crate::config::effective::parameters::Controlled;
 use crate::config::effective::section::{Section, Setting};
 use crate::config::effective::{Because, Effective};
+use crate::config::global::names_source;
 use crate::config::role::ServerRole;
 use crate::syntax::python;
 use crate::syntax::tree::Value;
@@ -24,7 +25,7 @@ impl Effective {
     /// The role that the member has as the leader.
     pub fn leader_role(&self) -> ServerRole {
         let is_set = |name: &str| self.settings.at(&["standby_cluster", name]).is_some_and(Setting::is_truthy);
-        ServerRole::of_leader(["host", "port", "restore_command"].into_iter().any(is_set))
+        ServerRole::of_leader(names_source(is_set))
     }
 
     /// The key from which a member in this role takes a list such as `pg_hba`.

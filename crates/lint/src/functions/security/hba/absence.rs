@@ -6,10 +6,9 @@ use patrolint_model::syntax::tree::{Node, Span};
 
 use crate::facts::{Subject, bootstrap};
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::addresses::{advertised, host, is_loopback};
 use crate::functions::security::hba::{lists, major};
-
-type Hits = Result<Vec<Hit>, Vec<String>>;
 
 /// The settings of a node that bring lines, or a file that does not come from `initdb`.
 const SOURCES_OF_LINES: [&[&str]; 8] = [

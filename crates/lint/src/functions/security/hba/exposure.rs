@@ -6,12 +6,11 @@ use patrolint_model::syntax::edit::Fix;
 use patrolint_model::syntax::tree::{Node, Value};
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::operators::managed;
 use crate::functions::security::hba::order::covering;
 use crate::functions::security::hba::{Found, Lines, majors, rules};
 use crate::functions::{Hit, documents, roles, shown};
-
-type Hits = Result<Vec<Hit>, Vec<String>>;
 
 /// Lines that let clients of other machines in without a password.
 pub(crate) fn trusting_rules(subject: &Subject<'_>) -> Hits {

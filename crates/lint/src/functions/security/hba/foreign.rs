@@ -7,10 +7,9 @@ use patrolint_model::syntax::tree::Span;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::security::hba::{lists, major, rules};
 use crate::functions::yaml::scalars::template_mark;
-
-type Hits = Result<Vec<Hit>, Vec<String>>;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
 

@@ -15,6 +15,7 @@ use patrolint_repositories::services::{Mention, Setting as Variable};
 
 use crate::facts::{Scene, Subject};
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::security::hba::is_off;
 use crate::functions::security::hba::reach::{Clients, MAX_SERVERS, Purpose, Server};
 use crate::functions::services::merged;
@@ -36,7 +37,7 @@ struct Obstacle {
 }
 
 /// Each reason for which replicas cannot log in, as `kind` and `role`. A running cluster shows this by itself.
-pub(crate) fn failing_logins(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn failing_logins(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let files = scene.configurations.iter().take(MAX_SERVERS).filter(|_| scene.cluster.is_none());
     let clients = Clients::of(scene);

@@ -7,6 +7,7 @@ use patrolint_model::postgresql::hba::Record;
 
 use crate::facts::Subject;
 use crate::functions::Hit;
+use crate::functions::Hits;
 use crate::functions::operators::managed;
 use crate::functions::security::hba::Lines;
 
@@ -16,7 +17,7 @@ use crate::functions::security::hba::Lines;
 /// `reject` can do harm. PGO puts its own lines first.
 ///
 /// Source: Spilo, `deep_update` and `TEMPLATE` in configure_spilo.py; StackGres, `PatroniConfigEndpoints`.
-pub(crate) fn refused_by_resource(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_by_resource(subject: &Subject<'_>) -> Hits {
     Ok(refusals(subject).unwrap_or_default())
 }
 

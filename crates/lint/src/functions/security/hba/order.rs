@@ -6,6 +6,7 @@ use patrolint_model::syntax::hba::Value;
 use patrolint_model::syntax::tree::Span;
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::security::hba::{Found, is_off, rules};
 use crate::functions::{Hit, bounded, documents, roles};
 
@@ -15,7 +16,7 @@ const MAX_LINES: usize = 500;
 /// Lines that never decide, each with the earlier line that does, if there is one.
 ///
 /// Source: src/backend/libpq/hba.c, `check_hba`, PostgreSQL 10 to 18: the first line that matches decides.
-pub(crate) fn lines_without_effect(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn lines_without_effect(subject: &Subject<'_>) -> Hits {
     let (mut hits, mut left_out) = (Vec::new(), 0);
     let ssl = |key: &'static str| documents(subject).into_iter().find_map(|it| it.at(&["postgresql", key, "ssl"]));
     let mut of_any_role = roles::variants(subject, "parameters").into_iter().filter_map(ssl);

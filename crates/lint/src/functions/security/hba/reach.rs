@@ -7,6 +7,7 @@ use std::path::Path;
 use patrolint_decision::access::{Access, Origin, Request, Target, access};
 use patrolint_evidence::access::AccessText;
 use patrolint_evidence::snapshot::LocalConfiguration;
+use patrolint_model::cluster::ReplicationState;
 use patrolint_model::config::effective;
 use patrolint_model::config::effective::{Effective, Setting};
 use patrolint_model::config::role::ServerRole;
@@ -18,6 +19,7 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Entry, Node, Span};
 
 use crate::facts::{Scene, Subject, bootstrap};
+use crate::functions::Hits;
 use crate::functions::addresses::{advertised, host};
 use crate::functions::security::hba::{Lines, is_off};
 use crate::functions::yaml::scalars::template_mark;
@@ -89,7 +91,7 @@ struct Denial {
 ///
 /// Source: patroni/postgresql/config.py, `resolve_connection_addresses` and `rewind_credentials`; patroni/postgresql/rewind.py,
 /// `Rewind._conn_kwargs`; patroni/postgresql/__init__.py, `Postgresql.get_replica_timeline`; 2.0.0 to 4.1.5.
-pub(crate) fn refused_members(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_members(subject: &Subject<'_>) -> Hits {
     let scene = subject.scene;
     let clients = Clients::of(scene);
     let files = scene.configurations.iter().take(MAX_SERVERS);
@@ -173,13 +175,15 @@ fn known_rules(text: &AccessText<'_>, major: u8) -> Option<(Vec<Rule>, Vec<Span>
 
 /// The replicas that stream, according to their keys, their REST responses or that of the leader.
 pub(super) fn streaming_members<'a>(scene: &Scene<'a>) -> BTreeSet<&'a str> {
-    let is_streaming = |node: &Node, field: &str| node.get(field).and_then(Node::as_str) == Some("streaming");
     let senders = scene.leader().and_then(|leader| scene.rest_json(leader)?.get("replication")?.as_sequence());
-    let senders = senders.into_iter().flatten().filter(|sender| is_streaming(sender, "state"));
+    let senders = senders
+        .into_iter()
+        .flatten()
+        .filter(|sender| ReplicationState::of_row(sender) == Some(ReplicationState::Streaming));
     let served: BTreeSet<&str> = senders.filter_map(|sender| sender.get("application_name")?.as_str()).collect();
     let streams = |name: &&str| {
         let own = scene.rest_json(name).or_else(|| scene.key_json(&format!("members/{name}")));
-        served.contains(name) || own.is_some_and(|own| is_streaming(own, "replication_state"))
+        served.contains(name) || own.is_some_and(ReplicationState::streams)
     };
     scene.member_names().into_iter().filter(|name| scene.leader() != Some(name)).filter(streams).collect()
 }

@@ -12,6 +12,7 @@ use patrolint_model::postgresql::server::Server;
 use patrolint_model::syntax::hba::Line;
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::security::hba::foreign::has_byte_order_mark;
 use crate::functions::security::hba::{Lines, lists, majors};
 use crate::functions::yaml::scalars::template_mark;
@@ -20,7 +21,7 @@ use crate::functions::{Hit, keys};
 /// Lines that PostgreSQL refuses: then a server keeps its old rules, and does not start.
 ///
 /// Source: src/backend/libpq/hba.c, `load_hba` and `load_ident`, PostgreSQL 10 to 18.
-pub(crate) fn refused_lines(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_lines(subject: &Subject<'_>) -> Hits {
     let majors = majors(subject);
     let mut hits = Vec::new();
     for list in lists(subject) {

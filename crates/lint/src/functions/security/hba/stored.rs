@@ -5,6 +5,7 @@ use patrolint_model::postgresql::hba;
 use patrolint_model::postgresql::hba::Record;
 
 use crate::facts::Subject;
+use crate::functions::Hits;
 use crate::functions::operators::managed;
 use crate::functions::security::hba::Lines;
 use crate::functions::security::hba::reach::{member_address, streaming_members};
@@ -14,7 +15,7 @@ use crate::functions::{Hit, roles};
 /// address is known.
 ///
 /// Source: patroni/postgresql/config.py, `ConfigHandler.replace_pg_hba`, 2.0.0 to 4.1.5.
-pub(crate) fn refused_by_stored_list(subject: &Subject<'_>) -> Result<Vec<Hit>, Vec<String>> {
+pub(crate) fn refused_by_stored_list(subject: &Subject<'_>) -> Hits {
     Ok(refusal(subject).into_iter().collect())
 }
 

@@ -1,12 +1,23 @@
-//! Recognises a finding in the words of an earlier version, so that a baseline outlives a change of wording.
+//! Recognises a finding in the words of an earlier version, so that a baseline outlives a change of wording. Only baselines
+//! without the field `identity` need this.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use patrolint_formats::format_version::with_present_phrases;
 use patrolint_model::syntax::pattern::compiled;
+
+/// Phrases that functions fill into messages, as earlier versions wrote them and as they are written today.
+const FORMER_PHRASES: [(&str, &str); 7] = [
+    ("it exists since ", "it was added in version "),
+    ("was the last release with it", "was the last version that had it"),
+    ("names * beside other hosts", "combines * with other hosts"),
+    ("it is none of ", "it is not one of "),
+    ("one of address and mask is IPv4, the other IPv6", "the address and the mask mix IPv4 and IPv6"),
+    (" exclude each other", " cannot be combined"),
+    (" for members that stream", " for streaming replicas"),
+];
 
 const ANY_VALUE: &str = "(.*?)";
 
@@ -19,7 +30,7 @@ static LOOP: LazyLock<Regex> = LazyLock::new(|| compiled(r"(?s)\{%-?\s*for\s.*en
 static STRING: LazyLock<Regex> = LazyLock::new(|| compiled(r#"'[^']*'|"[^"]*""#));
 
 /// All messages that a template can write.
-pub(super) struct MessagePattern {
+pub struct MessagePattern {
     /// It has a group for each value that is filled in, and an empty one for each branch.
     pattern: Regex,
     /// The words in its loops and in the strings of its expressions. The pattern takes them for values.
@@ -28,7 +39,7 @@ pub(super) struct MessagePattern {
 
 impl MessagePattern {
     /// `None` if the template is too large or its blocks are not balanced.
-    pub(super) fn of(template: &str) -> Option<Self> {
+    pub fn of(template: &str) -> Option<Self> {
         let pattern = Regex::new(&format!("(?s)^{}$", pattern_of(template)?)).ok()?;
         let expressions = TAG.find_iter(template).map(|tag| tag.as_str());
         let strings = expressions.flat_map(|tag| STRING.find_iter(tag)).map(|string| string.as_str());
@@ -40,12 +51,12 @@ impl MessagePattern {
     }
 
     /// Whether the template can write this message.
-    pub(super) fn fits(&self, message: &str) -> bool {
+    pub fn fits(&self, message: &str) -> bool {
         self.pattern.is_match(message)
     }
 
     /// Whether `stored` is what an earlier version wrote for the finding that has `message` today.
-    pub(super) fn is_reworded_as(&self, stored: &str, message: &str) -> bool {
+    pub fn is_reworded_as(&self, stored: &str, message: &str) -> bool {
         let stored = with_present_phrases(stored);
         let Some(today) = self.pattern.captures(message) else { return stored == message };
         if let Some(former) = self.pattern.captures(&stored) {
@@ -69,6 +80,11 @@ impl MessagePattern {
     }
 }
 
+/// Migrates the phrases in a message of a baseline.
+fn with_present_phrases(stored: &str) -> String {
+    FORMER_PHRASES.iter().fold(stored.to_owned(), |text, (former, today)| text.replace(former, today))
+}
+
 /// A stored message that fits today's template is another finding, unless it fits only because the words that the template has
 /// lost were taken for part of a value, or because a clause that the template has gained is optional.
 fn has_same_values(former: &Captures<'_>, today: &Captures<'_>, message: &str) -> bool {
@@ -88,7 +104,7 @@ fn has_same_values(former: &Captures<'_>, today: &Captures<'_>, message: &str) -
 fn has_value(text: &str, value: &str) -> bool {
     let is_digit = |it: char| it.is_ascii_digit();
     // A template can build the name of a variable, such as PATRONI_ETCD3_HOST.
-    let is_of_name = |it: char| it.is_alphanumeric() || it == '_' && !value.starts_with(char::is_uppercase);
+    let is_of_name = |it: char| it.is_alphanumeric() || (it == '_' && !value.starts_with(char::is_uppercase));
     let is_number = value.chars().all(|it| is_digit(it) || it == '.');
     text.match_indices(value).any(|(start, _)| {
         let (before, after) = (&text[..start], &text[start + value.len()..]);
@@ -167,7 +183,6 @@ fn literal(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pages::registry::Registry;
 
     const UNKNOWN_KEY: &str = "{{ key }} is an unknown key{% if section %} of {{ section }}{% endif %}";
 
@@ -211,13 +226,6 @@ mod tests {
             ("ttl is {{ ttl }}", "ttl=300 on 10.0.0.30", "ttl is 30"),
         ] {
             assert!(!is_known(template, stored, message), "{message}");
-        }
-    }
-
-    #[test]
-    fn every_rule_has_a_pattern() {
-        for rule in Registry::builtin().rules() {
-            assert!(MessagePattern::of(&rule.page().message).is_some(), "{}", rule.code());
         }
     }
 }

@@ -8,26 +8,19 @@
 //! | plan | `schema_version` | `cli/plan.rs` |
 //! | `patrolint.yml`, `site.yml`, rule and cause pages | none, because keys are only added | |
 //!
-//! Two allowances for earlier files are part of later crates. `evidence/assemble/dumps.rs` accepts a node's configuration in the
-//! folder of another Citus group, and `lint/findings/suppression/rewording.rs` matches the messages of a baseline with today's templates.
+//! Each module here opens one kind of file that an earlier release wrote. The sentences in them are copies of what was stored, so
+//! they never change with the wording of today's messages. One allowance needs the cluster, and is in `evidence/assemble/dumps.rs`:
+//! a node's configuration may lie in the folder of another Citus group.
+
+pub mod baselines;
+pub mod captures;
+pub mod pages;
+pub mod scripts;
 
 use patrolint_model::syntax::tree::{Node, Value};
 
-use crate::forms::content::Capture;
-
 /// The version of a capture, and of the files in it that are patrolint's own.
 pub const CAPTURE_VERSION: u64 = 1;
-
-/// Phrases that functions fill into messages, as earlier versions wrote them and as they are written today.
-const FORMER_PHRASES: [(&str, &str); 7] = [
-    ("it exists since ", "it was added in version "),
-    ("was the last release with it", "was the last version that had it"),
-    ("names * beside other hosts", "combines * with other hosts"),
-    ("it is none of ", "it is not one of "),
-    ("one of address and mask is IPv4, the other IPv6", "the address and the mask mix IPv4 and IPv6"),
-    (" exclude each other", " cannot be combined"),
-    (" for members that stream", " for streaming replicas"),
-];
 
 /// A file was written in a newer format than this release reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -81,23 +74,4 @@ impl NewerFormat {
         }
         Ok(())
     }
-}
-
-/// Migrates the description of a capture to the scope and the group of its keys.
-///
-/// Earlier releases described the scope `db-13.4` as group 4 of `db-13`, and `15/main` as `15`. The keys were right.
-pub fn restore_scope(capture: &mut Capture, scope: &str, group: Option<u32>) {
-    if scope != capture.scope && scope.starts_with(&capture.scope) {
-        (capture.scope, capture.group) = (scope.to_owned(), group);
-    }
-}
-
-/// Migrates the reason in a capture's `UNREACHABLE.txt`. Earlier releases stored a DCS without keys of the cluster as one that did not answer.
-pub(crate) fn stands_for_empty_dcs(reason: &str) -> bool {
-    reason.starts_with("the DCS contains no cluster ")
-}
-
-/// Migrates the phrases in a message of a baseline.
-pub fn with_present_phrases(stored: &str) -> String {
-    FORMER_PHRASES.iter().fold(stored.to_owned(), |text, (former, today)| text.replace(former, today))
 }

@@ -1,21 +1,22 @@
 //! What an answer rests on: the inputs that were understood, those that were not, and the layers of the system that they show.
 
+mod withdrawal;
+
 use std::collections::BTreeSet;
 
 use patrolint_formats::forms::content::ViewKind;
 use patrolint_formats::forms::problem::{DocumentError, Problem};
 use patrolint_model::probe::ProbeLayer;
-use patrolint_model::unknown::{Unknown, UnknownKind};
+use patrolint_model::unknown::{About, Unknown, UnknownKind};
 use patrolint_model::version::PatroniVersion;
 
+pub use crate::coverage::withdrawal::Withdrawal;
 use crate::premises::Premise;
+use crate::snapshot::Incomplete;
 use crate::snapshot::input_assumptions::InputAssumption;
 use crate::snapshot::node::Given;
 use crate::snapshot::{ClusterSnapshot, ReadFrom, RestAnswer, Snapshot};
 use crate::unknown_release;
-
-/// Why a dump of a single key is incomplete.
-pub(crate) const ONE_KEY: &str = "it holds one key alone";
 
 /// What was checked, and what was not. An answer with a gap is never an all-clear.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -24,8 +25,8 @@ pub struct Coverage {
     pub inputs_used: usize,
     /// The number of those that do not matter: files of other programs, and copies.
     pub inputs_ignored: usize,
-    /// The inputs that matter and were not understood, or only in part.
-    pub gaps: Vec<Unknown>,
+    /// The inputs that matter and were not understood, or only in part. Only a [`Withdrawal`] removes one.
+    gaps: Vec<Unknown>,
     /// Every layer, with how much of it the inputs show.
     pub layers: Vec<LayerCoverage>,
     /// Whether the DCS has a server that neither told its health nor was seen to be down.
@@ -72,6 +73,11 @@ pub struct LayerCoverage {
 }
 
 impl Coverage {
+    /// The inputs that matter and were not understood, or only in part.
+    pub fn gaps(&self) -> &[Unknown] {
+        &self.gaps
+    }
+
     /// Whether everything that matters was understood.
     pub fn is_complete(&self) -> bool {
         self.gaps.is_empty()
@@ -99,7 +105,8 @@ impl Coverage {
         gaps.extend(incomplete.map(|probe| Unknown::new(&probe.file, UnknownKind::Broken, &probe.reason)));
         gaps.extend(clusters().flat_map(|cluster| cluster.probes.tools_of("unread")).map(|facts| {
             let text = |field: &str| facts[field].as_str().unwrap_or("unknown");
-            Unknown::new(text("what"), UnknownKind::NotChecked, text("reason"))
+            let host = facts["host_of"].as_str().map(|member| About::Host(member.to_owned()));
+            Unknown::new(host.unwrap_or_else(|| text("what").into()), UnknownKind::NotChecked, text("reason"))
         }));
         let probed = |layer| clusters().map(|cluster| cluster.probes.count_whole(layer)).sum();
         let members: usize = clusters().map(|cluster| cluster.member_names().len()).sum();
@@ -201,24 +208,6 @@ impl Coverage {
         self.add_gaps(if unread.is_empty() { self.skipped.clone() } else { unread });
     }
 
-    /// The same without the gaps that follow from a failure, such as the silence of a member that is down.
-    pub fn beside_failure(&self) -> Self {
-        let mut coverage = self.clone();
-        coverage.gaps.retain(|gap| {
-            !matches!(gap.kind, UnknownKind::NoAnswer | UnknownKind::NotChecked | UnknownKind::Unexplained)
-        });
-        coverage
-    }
-
-    /// The same for work on a cluster that was stopped. Silence is no gap if each member has noted its own shutdown, or has no key left.
-    pub fn beside_shutdown(mut self, cluster: &ClusterSnapshot) -> Self {
-        if cluster.member_states().values().all(|member| member.state == Some("stopped")) {
-            let silence = gap_of_silence(cluster);
-            self.gaps.retain(|gap| Some(gap) != silence.as_ref());
-        }
-        self
-    }
-
     /// Whether there is a gap of this kind.
     pub fn has(&self, kind: UnknownKind) -> bool {
         self.gaps.iter().any(|gap| gap.kind == kind)
@@ -263,6 +252,7 @@ fn gap_of_dcs(cluster: &ClusterSnapshot) -> Option<Unknown> {
     // A log never lists all keys, and the answers name each fact that it lacks.
     let dcs = cluster.dcs.as_ref().filter(|dcs| !dcs.read_from.contains(&ReadFrom::View(ViewKind::Log)))?;
     // Who passes `/config` alone wants the configuration checked, and the layers show that the state was not.
-    let reason = dcs.incomplete.as_ref().filter(|reason| *reason != ONE_KEY || !dcs.keys.contains_key("config"))?;
+    let reason =
+        dcs.incomplete.as_ref().filter(|reason| **reason != Incomplete::OneKey || !dcs.keys.contains_key("config"))?;
     Some(Unknown::new(input(), UnknownKind::CutShort, format!("the dump is incomplete ({reason})")))
 }
