@@ -2,7 +2,7 @@
 
 - id: patrolint
   name: patrolint
-  description: Check Patroni's configuration. The program is built once, which requires a C compiler.
+  description: Check Patroni's configuration. The program is built once, which requires a C compiler, Perl and make.
   language: rust
   entry: patrolint check .
   pass_filenames: false

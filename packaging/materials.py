@@ -45,6 +45,7 @@ def component(reference, name, version, licence):
 own, *crates = (component(it, *(packages[it][field] for field in ('name', 'version', 'license'))) for it in needs)
 rust = subprocess.check_output(['rustc', '--version'], text=True).split()[1]
 linked = [('rust-std', rust, 'MIT OR Apache-2.0')] + [('glibc', platform.libc_ver()[1], 'LGPL-2.1-or-later')] * system.endswith('gnu')
+linked += [('openssl', it['version'].partition('+')[2], 'Apache-2.0') for it in packages.values() if it['name'] == 'openssl-src']
 linked = [component(f'pkg:generic/{name}@{version}', name, version, licence) for name, version, licence in linked]
 needs[own['purl']].update(it['purl'] for it in linked)
 pathlib.Path(sbom).write_text(json.dumps({

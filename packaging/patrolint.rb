@@ -8,6 +8,8 @@ class Patrolint < Formula
   depends_on "protobuf" => :build
   depends_on "rust" => :build
 
+  uses_from_macos "perl" => :build
+
   def install
     system "cargo", "install", "--features", "full", *std_cargo_args
     system bin/"patrolint", "man", man1

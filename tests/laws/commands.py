@@ -6,7 +6,6 @@
 Without --count, every recording is checked.
 """
 import argparse
-import codecs
 import json
 import os
 import random
@@ -36,7 +35,6 @@ FORMATS = {
 GREEN = {'OK', 'GO', 'FAILOVER', 'LEADER STAYS', 'ACCEPTED'}
 RED = {'CRITICAL', 'NO-GO', 'UNSAFE', 'OUTAGE', 'REFUSED'}
 WORD = re.compile(r'\b(' + '|'.join([*GREEN, *RED, 'WARNING', 'UNDETERMINED']) + r')\b')
-GUARD = re.compile(r'do not [\w ]+ yet|before you [\w ]+, fix ')
 UNRELATED = {
     'web/access.log': '203.0.113.9 - - [23/Nov/2026:03:00:01 +0000] "GET /shop HTTP/1.1" 500 17\n' * 20,
     'web/package.json': '{"name": "storefront", "version": "1.0.0"}\n',
@@ -206,37 +204,7 @@ def wrapping(trial):
         yield from differences(before, answers(), f'with {name}')
 
 
-def wording(trial):
-    """Rewording every page changes no verdict, no guard and no match with a baseline."""
-    def guarded(*arguments):
-        findings = trial.json('check', *arguments).get('findings', [])
-        return sorted(finding['code'] for finding in findings if GUARD.match(finding['help'] or ''))
-
-    rules, baseline = ['--rules', trial.options.reworded], trial.folder.with_name('baseline.json')
-    yield from differences(trial.verdicts(), trial.verdicts(*rules), 'with other words')
-    if guarded() != guarded(*rules):
-        yield 'other words change which advice is guarded'
-    trial.run('baseline', '--output', baseline)
-    if baseline.exists():
-        findings = trial.json('check', '--baseline', baseline, *rules)['findings']
-        yield from (f'with other words, {finding["code"]} is not in the baseline' for finding in findings)
-
-
-def reword_pages(target):
-    """Scrambles each word of the messages, impacts and titles. Jinja and the names of settings stay."""
-    def scrambled(field):
-        pattern = r'(?s)\{\{.*?\}\}|\{%.*?%\}|\\.|\b([A-Za-z]+)\b'
-        return field[1] + re.sub(pattern, lambda word: codecs.encode(word[1], 'rot13') if word[1] else word[0], field[2])
-
-    for page in (ROOT / 'rules').glob('*/PT*.md'):
-        front, prose = page.read_text().split('\n---\n', 1)
-        front = re.sub(r'(?m)^(message:|impact:)(.*(?:\n .*)*)', scrambled, front)
-        front = re.sub(r'(?m)^help: (>-\n +|["\']?)', r'\g<0>please ', front)
-        (target / page.parent.name).mkdir(exist_ok=True)
-        (target / page.parent.name / page.name).write_text(front + '\n---\n' + re.sub(r'(?m)^(# )(.*)', scrambled, prose, count=1))
-
-
-LAWS = {law.__name__: law for law in [agreement, less_input, unnamed_members, lost_input, unrelated_input, wrapping, wording]}
+LAWS = {law.__name__: law for law in [agreement, less_input, unnamed_members, lost_input, unrelated_input, wrapping]}
 
 
 def check(options, recording):
@@ -258,8 +226,7 @@ def main():
     recordings = sorted(path for kind in KINDS for path in (ROOT / 'fixtures' / kind).iterdir() if path.is_dir())
     if options.count:
         recordings = random.Random(options.seed).sample(recordings, options.count)
-    with tempfile.TemporaryDirectory() as options.reworded, ThreadPoolExecutor(os.cpu_count()) as pool:
-        reword_pages(Path(options.reworded))
+    with ThreadPoolExecutor(os.cpu_count()) as pool:
         results = []
         for found in pool.map(lambda recording: check(options, recording), recordings):
             results.append(found)

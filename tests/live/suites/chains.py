@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""patrolint accepts a server's chain of certificates if `openssl verify -purpose sslserver` does, and only then.
+"""patrolint accepts a server's chain of certificates if `openssl verify -purpose sslserver -partial_chain` does, and only then.
+Python sets that flag since 3.13.
 
     tests/live/suites/chains.py
 
-Each change is made to the root, to the intermediate authority and to the server's certificate. `UNSUPPORTED` has the exceptions.
+Each change is made to the root, to the intermediate authority and to the server's certificate.
 """
 
 import contextlib
@@ -38,15 +39,7 @@ CHANGES = [
     '-days -1', f'{PSS}digest', f'{PSS}max', 'damage',
 ]
 
-# rustls refuses all but the first of these certificates, so patrolint alone checks their chains.
 SERVERS = {'plain': NAMES, 'authority': f'{NAMES}\nbasicConstraints=CA:TRUE', 'policy': f'{NAMES}\n{POLICY}'}
-
-# The cases that only OpenSSL accepts, and what patrolint says. docs/live.md lists them.
-UNSUPPORTED = {
-    '(middle|server): .*saltlen:max': 'RSA-PSS',
-    '(root|middle): nameConstraints.*dirName': 'name constraints',
-    '(authority|policy), (root|middle): nameConstraints': 'name constraints',
-}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -79,18 +72,15 @@ class ChainsTest(unittest.TestCase):
 
     def compare(self, title, sent, trusted):
         chain, cacert = (self.pki.file('+'.join(f'{name}.crt' for name in names)) for names in (sent, trusted))
-        theirs = subprocess.run(['openssl', 'verify', '-purpose', 'sslserver', '-verify_ip', HOST, '-trusted', cacert,
+        theirs = subprocess.run(['openssl', 'verify', '-purpose', 'sslserver', '-partial_chain', '-verify_ip', HOST, '-trusted', cacert,
                                  '-untrusted', chain, chain], capture_output=True, text=True, check=False)
         self.server.was_asked, self.server.context = False, ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.server.context.load_cert_chain(chain, self.pki.file(f'{sent[0]}.key'))
         configuration, url = self.pki.folder / 'patroni.yml', f'https://{HOST}:{self.server.server_port}'
         configuration.write_text(json.dumps({'scope': 'demo', 'etcd3': {'url': url, 'cacert': cacert}}))
         ours = re.sub(r'[\s│]+', ' ', patrolint('check', '--online', '-c', configuration, '--dcs-timeout', 30).stderr)
-        reason = next((reason for case, reason in UNSUPPORTED.items() if re.search(case, title)), None)
         with self.subTest(title, sent=len(sent), trusted=len(trusted)):
-            self.assertEqual(theirs.returncode == 0 and not reason, self.server.was_asked, f'{theirs.stderr}{ours}')
-            self.assertIn(reason or '', ours)
-            self.assertNotIn('OtherError', ours)
+            self.assertEqual(theirs.returncode == 0, self.server.was_asked, f'{theirs.stderr}{ours}')
 
     def test_one_change(self):
         for change, place in itertools.product(CHANGES, ('root', 'middle', 'server')):

@@ -46,6 +46,8 @@ class Row:
     ctl: dict = dataclasses.field(default_factory=dict)
     restapi: dict = dataclasses.field(default_factory=dict)
     variables: dict = dataclasses.field(default_factory=dict)
+    # urllib3 2 no longer takes the name of a server from its common name. Distributions still have version 1.
+    has_old_urllib3: bool = False
     # What patrolint says if neither connects, or if only patronictl does.
     refused: str | None = None
     differs: str | None = None
@@ -61,7 +63,7 @@ def insecure(title, server, **more):
 
 
 UNTRUSTED = 'not from a trusted authority.*set cacert'
-NO_NAME = 'has no subjectAltName.*reissue'
+BAD_SIGNATURE = 'signature'
 INVALID_AUTHORITY = 'put a valid authority into cacert'
 PASSWORD = {'keyfile_password': SECRET}
 
@@ -82,20 +84,20 @@ ROWS = [
     Row('self-signed, as cacert', 'self-signed', cacert='self-signed.crt'),
     Row('self-signed with CA:FALSE, as cacert', 'self-signed-unmarked', cacert='self-signed-unmarked.crt'),
     Row('self-signed, in SSL_CERT_FILE', 'self-signed', cacert=None, variables={'SSL_CERT_FILE': 'self-signed.crt'}),
-    Row('self-signed, not trusted', 'self-signed', refused='no trusted authority.*add the authority'),
+    Row('self-signed, not trusted', 'self-signed', refused=UNTRUSTED),
     Row('marked as an authority', 'marked-as-authority'),
-    Row('marked as an authority, for clients only', 'for-clients-only', refused='InvalidPurpose'),
+    Row('marked as an authority, for clients only', 'for-clients-only', refused='purpose'),
     Row('a DNS name', 'dns-name', 'localhost'),
     Row('a wrong name', 'wrong-name', refused='not valid for this name'),
-    Row('a name only in the common name', 'common-name', 'localhost', refused=NO_NAME),
-    Row('server: X.509 version 1', 'v1', 'localhost', refused=NO_NAME),
+    Row('a name only in the common name', 'common-name', 'localhost', has_old_urllib3=True),
+    Row('server: X.509 version 1', 'v1', 'localhost', has_old_urllib3=True),
     Row('expired', 'expired', refused='(?i)expired'),
-    Row('a bad signature', 'damaged', refused='BadSignature'),
+    Row('a bad signature', 'damaged', refused=BAD_SIGNATURE),
     Row('P-521: another authority', 'below-p521', refused=UNTRUSTED),
     Row('P-521: a wrong name', 'p521-wrong-name', cacert='p521-ca.crt', refused='not valid for this name'),
     Row('P-521: expired', 'p521-expired', cacert='p521-ca.crt', refused='(?i)expired'),
-    Row('P-521: a bad signature', 'p521-damaged', cacert='p521-ca.crt', refused='BadSignature'),
-    Row('SHA-512 with P-256', 'sha512', cacert='other-ca.crt', differs='cannot verify.*reissue the certificate with SHA-256'),
+    Row('P-521: a bad signature', 'p521-damaged', cacert='p521-ca.crt', refused=BAD_SIGNATURE),
+    Row('SHA-512 with P-256', 'sha512', cacert='other-ca.crt'),
     *(client(kind, kind) for kind in ('v1', 'rsa', 'p384', 'p521', 'ed25519', 'below-intermediate')),
     client('PKCS#1', 'rsa', 'traditional'),
     client('SEC1 on P-521', 'p521', 'traditional'),
@@ -122,7 +124,7 @@ REST_ROWS = [
     insecure('version 1 on P-521', 'v1-p521', cacert='p521-ca.crt'),
     insecure('version 1 on P-521, a bad signature', 'v1-p521-damaged', cacert='p521-ca.crt', refused='no trusted authority'),
     # etcd does not start with such a key.
-    *(insecure(f'a bad handshake: {name}', name, refused='BadSignature') for name in ('wrong-key', 'p521-wrong-key', 'v1-wrong-key')),
+    *(insecure(f'a bad handshake: {name}', name, refused=BAD_SIGNATURE) for name in ('wrong-key', 'p521-wrong-key', 'v1-wrong-key')),
     insecure('version 1, below an intermediate', 'v1-below-intermediate'),
     insecure('version 1, the intermediate in cacert', 'v1-below-intermediate', cacert='intermediate.crt+ca.crt'),
     insecure('a wrong name', 'wrong-name'),
@@ -130,7 +132,7 @@ REST_ROWS = [
     *(client(kind, 'rsa', kind, ctl=PASSWORD) for kind in ENCODINGS if kind not in ('traditional', 'pkcs12-des3')),
     Row('client: a password, one file', verify_client='required', cert='rsa.traditional-aes+rsa.crt', ctl=PASSWORD),
     client('a wrong password', 'rsa', 'pkcs8-aes', ctl={'keyfile_password': 'wrong'}, refused='password does not decrypt'),
-    client('a cipher of PKCS#12', 'rsa', 'pkcs12-des3', ctl=PASSWORD, differs='unsupported cipher; convert it'),
+    client('a cipher of PKCS#12', 'rsa', 'pkcs12-des3', ctl=PASSWORD),
     Row('PATRONI_CTL_*', verify_client='required', cacert=None, variables={
         'PATRONI_CTL_CACERT': 'ca.crt', 'PATRONI_CTL_CERTFILE': 'rsa.crt', 'PATRONI_CTL_KEYFILE': 'rsa.pkcs8-aes',
         'PATRONI_CTL_KEYFILE_PASSWORD': SECRET}),
@@ -147,6 +149,14 @@ OLD_REST_ROWS = [
 
 def setUpModule():
     binary()
+
+
+def old_urllib3():
+    """A folder for PYTHONPATH."""
+    folder = environment(RELEASE).with_name('urllib3-1')
+    if not folder.exists():
+        subprocess.run([environment(RELEASE) / 'bin' / 'python', '-m', 'pip', 'install', '--quiet', '--target', folder, 'urllib3==1.26.20'], check=True)
+    return str(folder)
 
 
 class SwappableEtcd:
@@ -196,6 +206,8 @@ class ConnectionsTest(unittest.TestCase):
         configuration, env_file = self.servers.folder / 'patronictl.yml', self.servers.folder / 'variables'
         configuration.write_text(json.dumps({'scope': 'demo', **sections}))
         variables = self.files(row.variables)
+        if row.has_old_urllib3:
+            variables['PYTHONPATH'] = old_urllib3()
         env_file.write_text(''.join(f'{name}={value}\n' for name, value in variables.items() if name.startswith('PATRONI_')))
         with unittest.mock.patch.dict(os.environ, variables):
             ctl = subprocess.Popen([environment(release) / 'bin' / 'patronictl', '-c', configuration, *command], text=True,
