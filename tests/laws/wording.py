@@ -39,6 +39,8 @@ PAGE_WORD = re.compile(r'(?s)\{\{.*?\}\}|\{%.*?%\}|`.*?`|\\.|PT[LD]\d+|([A-Za-z_
 
 RUST_STRING = re.compile(r'(?s)//[^\n]*|\'\\?"\'|"((?:[^"\\]|\\.)*)"')
 SENTENCE = re.compile(r'(?<![\w{\\-])[a-z_]+(?: [a-z_]+){2,}(?![\w}])')
+# A string without any of these words is a list of names.
+GRAMMAR = re.compile(r'\b(a|an|and|are|at|be|but|by|cannot|for|from|has|if|in|is|it|its|no|not|of|on|or|than|that|the|to|was|with)\b(?![-_])')
 PROGRAM = re.compile(r'\b(patroni|system|journal|etcd|kube)ctl\b')
 
 
@@ -67,7 +69,7 @@ def own_sentences():
     """The runs of words in the strings of the Rust code. Those that the input has, or a table of other programs' messages, are not ours."""
     sources = [*ROOT.glob('crates/*/src/**/*.rs'), *ROOT.glob('src/**/*.rs')]
     strings = (text for source in sources for text in RUST_STRING.findall(source.read_text().split('#[cfg(test)]\nmod tests')[0]))
-    sentences = {run for text in strings for run in SENTENCE.findall(text) if not PROGRAM.search(run)}
+    sentences = {run for text in filter(GRAMMAR.search, strings) for run in SENTENCE.findall(text) if not PROGRAM.search(run)}
     tables = [path for path in ROOT.glob('crates/*/src/**/*') if path.suffix in ('.txt', '.tsv')]
     # grep reports only the longest text at a place, which can hide a shorter one.
     while foreign := {text for _, text in occurrences(sentences, [*RECORDINGS, *tables])}:

@@ -9,6 +9,7 @@
 #![deny(clippy::disallowed_methods)]
 
 pub mod action;
+pub mod advice;
 pub mod behaviour;
 pub mod bounds;
 pub mod claim;

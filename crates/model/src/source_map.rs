@@ -10,7 +10,6 @@ use std::sync::{Arc, OnceLock};
 
 pub use crate::source_map::origins::{Origin, Origins};
 pub use crate::source_map::unknown::UnknownValue;
-use crate::syntax::tree::Span;
 
 /// Names one text that findings can point into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -119,19 +118,6 @@ impl std::fmt::Debug for Source {
 }
 
 impl SourceMap {
-    /// The key at this place, or the one whose value is there, in YAML or JSON.
-    pub fn key_at(&self, span: Span) -> Option<&str> {
-        const QUOTES: [char; 2] = ['"', '\''];
-        let source = self.get(span.source);
-        let (line_start, line) = source.line(source.line_of(span.start))?;
-        let before = line.get(..span.start - line_start)?.trim_end();
-        let key = match before.strip_suffix(':') {
-            Some(key) => key.rsplit([' ', '{', ',']).next()?,
-            None => line.get(span.start - line_start..)?.split_once(':')?.0,
-        };
-        Some(key.trim_matches(QUOTES))
-    }
-
     /// Names a part of a file that begins on this line. A text that is added under this name counts its lines as the file does.
     pub fn name_part(&mut self, file: &str, first_line: usize) -> String {
         // A part of a part is one of the file.

@@ -55,7 +55,9 @@ fn a_valid_certificate_is_accepted() {
 fn a_wrong_authority_is_refused() {
     for server in every_server() {
         server.read(any_name("ca-other.crt")).assert_refused("trusted authority");
-        server.read(any_name("ca-namesake.crt")).assert_refused("signature failure");
+        // Only version 1 does not name the key of its authority.
+        let reason = if server.kind == "v1" { "signature failure" } else { "trusted authority" };
+        server.read(any_name("ca-namesake.crt")).assert_refused(reason);
     }
 }
 

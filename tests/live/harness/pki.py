@@ -43,6 +43,7 @@ CERTIFICATES = {
     'v1-of-namesake': {'extensions': None, 'issuer': 'namesake-ca'},
     'v1-below-intermediate': {'extensions': None, 'issuer': 'intermediate'},
     'common-name': {'extensions': 'basicConstraints=CA:FALSE', 'subject': 'localhost'},
+    'common-name-and-other': {'extensions': 'subjectAltName=DNS:elsewhere.example', 'subject': 'localhost'},
     'dns-name': {'extensions': 'subjectAltName=DNS:localhost'},
     'wrong-name': {'extensions': 'subjectAltName=DNS:elsewhere.example'},
     'expired': {'options': '-days -1'},

@@ -1,7 +1,7 @@
 //! Words for the workarounds of the bug that refuses named candidates.
 
 use patrolint_decision::prediction::workaround::{Workaround, WorkaroundKind};
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::{CommandLine, CommandTarget};
 
 use crate::phrase::{listed, sentence};

@@ -7,7 +7,7 @@ mod json;
 
 use sha2::{Digest, Sha256};
 
-use crate::stored::scripts::is_early_script;
+use crate::stored::scripts::is_early_stub;
 
 /// What a failed run leaves in place of a report whose format cannot express a failure.
 pub const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and printed the reason";
@@ -99,7 +99,7 @@ pub fn recognise(content: &[u8]) -> Option<OwnOutput> {
     let text = str::from_utf8(content).ok()?;
     if let Some(style) = MarkStyle::of(text) {
         Some(if style == MarkStyle::Yaml { OwnOutput::Configuration } else { OwnOutput::Report })
-    } else if has_line(text, 2, SCRIPT_MARK) || is_early_script(text) {
+    } else if is_script(text) {
         Some(OwnOutput::Script)
     } else if REFERENCE_MARKS.iter().any(|(index, start)| has_line(text, *index, start)) {
         Some(OwnOutput::Reference)
@@ -112,6 +112,13 @@ pub fn recognise(content: &[u8]) -> Option<OwnOutput> {
     } else {
         json::recognise(text)
     }
+}
+
+/// A script without a checksum ends with what was checked, as a report does.
+fn is_script(text: &str) -> bool {
+    has_line(text, 2, SCRIPT_MARK)
+        || (text.starts_with("#!/bin/sh\n") && ends_with_coverage(text, "# "))
+        || is_early_stub(text)
 }
 
 /// Whether a line is the mark of a format for people, whatever its checksum is.
@@ -183,7 +190,7 @@ fn is_finding_code(code: &str) -> bool {
     code == "input" || (digits.len() == 3 && digits != code && digits.bytes().all(|byte| byte.is_ascii_digit()))
 }
 
-pub(crate) fn ends_with_coverage(text: &str, comment: &str) -> bool {
+fn ends_with_coverage(text: &str, comment: &str) -> bool {
     split_last_line(text).1.strip_prefix(comment).is_some_and(is_coverage)
 }
 

@@ -1,6 +1,6 @@
 //! Recognises the scripts that earlier releases wrote, which have no checksum.
 
-use crate::own_output::{NO_REPORT, ends_with_coverage};
+const NO_REPORT: &str = "NO REPORT: the last run of patrolint failed, and printed the reason";
 
 /// Whether it is what early releases wrote instead of a script if they had no verdict. It only prints that, and exits.
 pub fn is_early_stub(text: &str) -> bool {
@@ -8,9 +8,4 @@ pub fn is_early_stub(text: &str) -> bool {
     let [print, "exit 1" | "exit 2"] = commands[..] else { return false };
     let message = print.strip_prefix(r"printf '%s\n' '").unwrap_or_default();
     text.starts_with("#!/bin/sh\n") && (message.starts_with(NO_REPORT) || message.starts_with("UNDETERMINED: "))
-}
-
-/// Like a report, such a script ends with what was checked.
-pub(crate) fn is_early_script(text: &str) -> bool {
-    text.starts_with("#!/bin/sh\n") && (ends_with_coverage(text, "# ") || is_early_stub(text))
 }

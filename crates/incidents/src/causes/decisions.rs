@@ -8,7 +8,7 @@ use patrolint_decision::prediction::Gate;
 use patrolint_decision::prediction::workaround::Workaround;
 use patrolint_evidence::snapshot::UNNAMED;
 use patrolint_lint::expression::mapping;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandTarget;
 
 use crate::causes::page::{AdviceTemplate, CausePage, DECISION_PREFIX};

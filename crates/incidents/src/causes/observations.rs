@@ -17,7 +17,9 @@ use patrolint_model::config::effective::CONTROLLED;
 use patrolint_model::postgresql::parameter::Parameter;
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
+use patrolint_model::source_map::SourceMap;
 use patrolint_model::syntax::python;
+use patrolint_model::syntax::tree::Span;
 use patrolint_model::syntax::tree::{Entry, Node};
 use patrolint_model::traits::Trait;
 
@@ -476,6 +478,19 @@ fn is_burst(event: &LogEvent) -> bool {
 
 /// The settings that a finding is about: those among its subjects, and the keys that it points at.
 fn settings_of<'a>(finding: &'a Problem, snapshot: &'a Snapshot) -> impl Iterator<Item = &'a str> {
-    let keys = finding.labels.iter().filter_map(|label| snapshot.sources.key_at(label.span));
+    let keys = finding.labels.iter().filter_map(|label| key_at(&snapshot.sources, label.span));
     finding.subject.iter().map(String::as_str).chain(keys).flat_map(setting_names)
+}
+
+/// The key at this place, or the one whose value is there, in YAML or JSON.
+fn key_at(sources: &SourceMap, span: Span) -> Option<&str> {
+    const QUOTES: [char; 2] = ['"', '\''];
+    let source = sources.get(span.source);
+    let (line_start, line) = source.line(source.line_of(span.start))?;
+    let before = line.get(..span.start - line_start)?.trim_end();
+    let key = match before.strip_suffix(':') {
+        Some(key) => key.rsplit([' ', '{', ',']).next()?,
+        None => line.get(span.start - line_start..)?.split_once(':')?.0,
+    };
+    Some(key.trim_matches(QUOTES))
 }

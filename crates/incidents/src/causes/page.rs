@@ -8,7 +8,8 @@ use serde::{Deserialize, Deserializer};
 use patrolint_formats::stored::pages::undeclared_actions;
 use patrolint_lint::expression::Compiled;
 use patrolint_logs::message::catalogue::NAMED;
-use patrolint_model::action::{ActionKind, Advice};
+use patrolint_model::action::ActionKind;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandLine;
 
 use crate::diagnosis::Action;

@@ -3,7 +3,7 @@
 use patrolint_decision::refusal::Refusal;
 use patrolint_formats::log::Stamp;
 use patrolint_formats::log::stamp::SECOND;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::unknown::Unknown;
 
 use crate::diagnosis::leader_change::cause::Cause;

@@ -1,7 +1,7 @@
 //! The commands with which a user finds out what a diagnosis leaves open.
 
 use patrolint_formats::log::Stamp;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::{CommandLine, CommandTarget};
 use patrolint_model::syntax::shell::quoted;
 

@@ -10,7 +10,7 @@ use patrolint_formats::log::{LogLevel, Program, Stamp};
 use patrolint_lint::known_bug::KnownBugDocument;
 use patrolint_logs::material::{Material, RepeatedError};
 use patrolint_logs::timeline::LogEvent;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 
 use crate::diagnosis::chain::{ChainLink, ClusterName, Explanation, WritesDown};
 use crate::diagnosis::refusal::stated_reason;

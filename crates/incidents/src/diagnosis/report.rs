@@ -15,7 +15,7 @@ use patrolint_lint::known_bug::BugRule;
 use patrolint_logs::namesakes::common_folder;
 use patrolint_logs::timeline::LogEvent;
 use patrolint_logs::unexplained;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::problem::Problem;
 use patrolint_model::unknown::{About, Unknown, UnknownKind};

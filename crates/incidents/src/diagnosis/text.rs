@@ -8,7 +8,7 @@ use patrolint_answer::prediction::words::affected;
 use patrolint_lint::check::help::add_help;
 use patrolint_logs::run::UNKNOWN_INFO;
 use patrolint_logs::timeline::LogEvent;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 
 use crate::diagnosis::chain::{ChainLink, Explanation, LinkStrength, is_success};
 use crate::diagnosis::order::{RankedFailure, kinds};

@@ -7,7 +7,7 @@ use patrolint_decision::prediction::measure::Measure;
 use patrolint_decision::prediction::ways::Way;
 use patrolint_evidence::snapshot::UNNAMED;
 use patrolint_formats::log::Stamp;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandLine;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::syntax::shell::quoted;

@@ -3,7 +3,7 @@
 use patrolint_answer::prediction::workarounds;
 use patrolint_decision::prediction::KnownBug;
 use patrolint_decision::prediction::ways::workarounds_in;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandTarget;
 
 use crate::advice::commands::marked_command;

@@ -37,12 +37,14 @@ pub(crate) fn settle(findings: &mut Vec<Problem>, rule: &Rule, subject: &Subject
     }
 }
 
-/// The expressions and routes of a page that read settings. Its sentences are none of them, whichever settings they name.
+/// The expressions with which a page reads settings. Its sentences are none of them, whichever settings they name.
+///
+/// `at` needs no entry, because a finding that points at an unknown value is dropped anyway.
 fn inputs_of(rule: &Rule) -> Vec<String> {
     let page = rule.page();
     // Other conditions of `applies` only excuse rare setups, such as a trial on one machine.
     let mode = page.applies.iter().filter(|it| it.contains("effective.") || it.contains("dynamic."));
-    let conditions = page.when.iter().chain(mode).map(ToString::to_string);
+    let conditions = page.when.iter().chain(&page.items).chain(mode).map(ToString::to_string);
     // A message that prints a setting would print the default in place of an unknown value.
     conditions.chain(rule.compiled().names_in_template(&page.message)).collect()
 }

@@ -9,7 +9,7 @@ use patrolint_incidents::diagnosis::outcome;
 use patrolint_incidents::diagnosis::report::{Report, repeats_a_finding};
 use patrolint_incidents::diagnosis::text::{period, quoted};
 use patrolint_incidents::diagnosis::{Incident, Outcome, words};
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandLine;
 
 use crate::summary::lanes;

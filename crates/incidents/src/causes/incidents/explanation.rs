@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 
 use crate::causes::context::Subject;
 use crate::causes::incidents::{MAX_CANDIDATES, MAX_COMMANDS, MAX_LINKS, Maker, add_new};

@@ -9,7 +9,7 @@ use std::collections::{BTreeSet, HashMap};
 use patrolint_answer::phrase::size;
 use patrolint_formats::log::LogLevel;
 use patrolint_logs::merging::in_order_of_time;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 
 use crate::causes::context::Context;
 use crate::causes::linking::Graph;

@@ -9,7 +9,7 @@ use patrolint_decision::refusal::blocker::{Blocker, BlockerKind};
 use patrolint_decision::refusal::{DecidingFact, MemberEvidence, Refusal};
 use patrolint_evidence::lag::Lag;
 use patrolint_evidence::snapshot::node::Origin;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::behaviour::Behaviour;
 use patrolint_model::cluster::PostgresState;
 use patrolint_model::command::{CommandLine, CommandTarget};

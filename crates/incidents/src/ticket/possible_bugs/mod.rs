@@ -17,7 +17,7 @@ use patrolint_lint::findings::derived_clusters::under_every_leader;
 use patrolint_lint::pages::known_bugs::nearest_fix;
 use patrolint_lint::pages::page::Need;
 use patrolint_lint::pages::registry::Rule;
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::problem::Problem;
 use patrolint_model::syntax::tree::{Node, Span, Value};

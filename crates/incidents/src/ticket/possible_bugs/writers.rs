@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use patrolint_answer::document::{Document, Role};
-use patrolint_model::action::Advice;
+use patrolint_model::advice::Advice;
 
 use crate::ticket::possible_bugs::PossibleBug;
 

@@ -91,6 +91,13 @@ pub(crate) fn limits_below_wal_keep(subject: &Subject<'_>) -> Hits {
     if subject.postgres().is_some_and(|version| version.major() < 13) || uses_no_slots(dynamic.node) {
         return Ok(Vec::new());
     }
+    let mut kept = ["wal_keep_size", "wal_keep_segments"]
+        .into_iter()
+        .filter_map(|name| dynamic.node.at(&["postgresql", "parameters", name]));
+    if kept.any(|Node { span, .. }| subject.scene.snapshot.sources.get(span.source).is_filled_in(span.start, span.end))
+    {
+        return Ok(Vec::new());
+    }
     let behaviours = Behaviours::of(subject.scene.version());
     let segments = dynamic.node.at(&["postgresql", "parameters", "wal_keep_segments"]).map(|node| &node.value);
     let is_converted = dynamic.node.at(&["postgresql", "parameters", "wal_keep_size"]).is_none();

@@ -91,7 +91,8 @@ impl CertificateFault {
             | "unable to verify the first certificate"
             | "self-signed certificate"
             | "self-signed certificate in certificate chain" => Self::Untrusted,
-            "hostname mismatch" | "IP address mismatch" => Self::WrongName,
+            // The last one is the refusal of a common name beside DNS names.
+            "hostname mismatch" | "IP address mismatch" | "application verification failure" => Self::WrongName,
             "certificate has expired" => Self::Expired,
             "invalid CA certificate" => Self::InvalidAuthority,
             "certificate revoked" => Self::Revoked,

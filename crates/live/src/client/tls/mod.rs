@@ -75,7 +75,8 @@ pub(crate) async fn connect(client: &SslConnector, host: &str, stream: TcpStream
 /// The host is not a valid name.
 pub(crate) fn expect_server(connection: &mut ConnectConfiguration, host: &str) -> Result<(), ErrorStack> {
     connection.set_verify_hostname(false);
-    connection.param_mut().set_hostflags(X509CheckFlags::NO_PARTIAL_WILDCARDS);
+    // libpq and OpenSSL 3 fall back on the common name. OpenSSL 4 does that only if it is asked to.
+    connection.param_mut().set_hostflags(X509CheckFlags::NO_PARTIAL_WILDCARDS | X509CheckFlags::ALWAYS_CHECK_SUBJECT);
     match host.trim_matches(['[', ']']).parse::<IpAddr>() {
         Ok(address) => {
             connection.set_use_server_name_indication(false);

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use openssl::ssl::{SslContextBuilder, SslVerifyMode};
+use openssl::ssl::{NameType, SslContextBuilder, SslVerifyMode};
 use openssl::x509::store::X509StoreBuilder;
 use openssl::x509::verify::X509VerifyFlags;
-use openssl::x509::{X509Crl, X509StoreContextRef};
+use openssl::x509::{GeneralNameRef, X509Crl, X509StoreContext, X509StoreContextRef, X509VerifyResult};
 use openssl_sys::{X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH};
 
 use crate::client::OnlineError;
@@ -35,9 +35,7 @@ pub(super) fn configure(client: &mut SslContextBuilder, tls: &Tls) -> Result<(),
     if !tls.needs_root {
         client.cert_store_mut().set_flags(X509VerifyFlags::PARTIAL_CHAIN)?;
     }
-    if tls.any_name {
-        client.set_verify_callback(SslVerifyMode::PEER, accept_any_name);
-    }
+    client.set_verify_callback(SslVerifyMode::PEER, if tls.any_name { accept_any_name } else { prefer_dns_names });
     require_revocation_lists(client, tls)
 }
 
@@ -55,6 +53,26 @@ fn trust_system(client: &mut SslContextBuilder) {
 /// The mismatch stays in the result of the verification, so a caller can still see it.
 fn accept_any_name(is_valid: bool, verification: &mut X509StoreContextRef) -> bool {
     is_valid || [X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH].contains(&verification.error().as_raw())
+}
+
+/// The common name counts only in a certificate without DNS names, as for libpq and OpenSSL 3. OpenSSL 4 has no flag for that.
+fn prefer_dns_names(is_valid: bool, verification: &mut X509StoreContextRef) -> bool {
+    let is_refused = is_valid && verification.error_depth() == 0 && has_only_other_names(verification) == Some(true);
+    if is_refused {
+        verification.set_error(X509VerifyResult::APPLICATION_VERIFICATION);
+    }
+    is_valid && !is_refused
+}
+
+/// `None`: the server was asked by its IP address, or its certificate has no DNS names.
+fn has_only_other_names(verification: &X509StoreContextRef) -> Option<bool> {
+    let connection = verification.ex_data(X509StoreContext::ssl_idx().ok()?)?;
+    let host = connection.servername(NameType::HOST_NAME)?.trim_end_matches('.');
+    let wildcard = host.split_once('.').map_or_else(|| host.to_owned(), |(_, domain)| format!("*.{domain}"));
+    let names = verification.current_cert()?.subject_alt_names()?;
+    let mut names = names.iter().filter_map(GeneralNameRef::dnsname).peekable();
+    names.peek()?;
+    Some(!names.any(|name| name.eq_ignore_ascii_case(host) || name.eq_ignore_ascii_case(&wildcard)))
 }
 
 /// Requires a current list from every authority in the chain. libpq would ignore a file that it cannot load, and patrolint does not.
