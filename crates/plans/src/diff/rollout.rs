@@ -23,6 +23,8 @@ use crate::plan;
 use crate::plan::condition::Aspect;
 use crate::plan::obstacle::Objection;
 use crate::plan::rows;
+use crate::plan::rows::StepRow;
+use crate::plan::titles::{DATA_LOSS, DOWNTIME, RISK};
 use crate::script::command::Commands;
 use crate::script::deployment::Deployment;
 
@@ -277,12 +279,12 @@ impl Report<'_> {
         }
         for (index, step) in plan.plan.steps.iter().enumerate() {
             let rows = rows::of(plan, index, deployment, Detail::Usual);
-            let risks = rows.iter().filter(|row| ["Data loss", "Downtime", "Risk"].contains(&row.title));
-            let risks: String = risks
-                .map(|row| {
-                    if row.title == "Risk" { format!(" {}", row.text) } else { format!(" {}: {}", row.title, row.text) }
-                })
-                .collect();
+            let risks = rows.iter().filter(|row| [DATA_LOSS, DOWNTIME, RISK].contains(&row.title));
+            let sentence = |row: &StepRow| match row.title {
+                RISK => format!(" {}", row.text),
+                title => format!(" {title}: {}", row.text),
+            };
+            let risks: String = risks.map(sentence).collect();
             let chain = [commands.guard(&step.action), commands.of(&step.action, step), commands.wait(&step.awaited)];
             let command = Some(Vec::from_iter(chain.into_iter().flatten()).join(" && ")).filter(|it| !it.is_empty());
             steps.push((format!("{}.{risks}", runbook::title(&step.action, deployment)), command));

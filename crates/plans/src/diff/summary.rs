@@ -15,6 +15,7 @@ use patrolint_model::severity::Severity;
 use crate::diff::rollout::operator_action;
 use crate::diff::words::{consequence, tolerance};
 use crate::diff::{Report, Row, grouped, identity};
+use crate::plan::titles::RISK;
 
 /// Adds the headline with the most serious consequence, and the other consequences below it.
 pub(crate) fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &mut Document<'_>) {
@@ -62,9 +63,9 @@ pub(crate) fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &m
     out.verdict(word, &sentences.collect::<Vec<_>>().join(" "));
     if !(consequences.is_empty() && hazards.is_empty()) && detail != Detail::Brief {
         out.gap();
-        hazards.iter().for_each(|it| out.field("Risk", it.risk));
+        hazards.iter().for_each(|it| out.field(RISK, it.risk));
     }
-    for (title, is_loss) in [("Risk", true), ("Result", false)] {
+    for (title, is_loss) in [(RISK, true), ("Result", false)] {
         let texts = consequences.iter().filter(|(it, _)| it.is_loss() == is_loss).map(|(_, text)| text.clone());
         out.fields(title, &texts.collect::<Vec<_>>());
     }
@@ -209,7 +210,7 @@ fn add_refusal(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {
         out.gap();
         for ((error, risk), names) in reasons {
             out.field("Reason", format!("On {}, loading it fails with {error}.", listed(&names)));
-            out.field("Risk", risk);
+            out.field(RISK, risk);
         }
     }
 }

@@ -24,6 +24,7 @@ use crate::plan::condition::Condition;
 use crate::plan::outcome::Outcome;
 use crate::plan::report::Report;
 use crate::plan::step::{Step, Writes};
+use crate::plan::titles::{DATA_LOSS, DO, NOTE, PREPARE, RISK, THEN};
 use crate::plan::{Recorded, words};
 use crate::rebuild::{Rebuild, RebuildWork};
 use crate::release::changes::{ReleaseChanges, ReleaseChangesDocument};
@@ -295,13 +296,13 @@ fn step_of_rebuild<'a>(
         on_host.map(|lines| format!("{} <<'END'\n{}", commands.host_shell(own), Commands::here_document(&lines)));
     StepDocument {
         number,
-        drain: joined(notes(&["Prepare", "Do", "Note"]), " "),
+        drain: joined(notes(&[PREPARE, DO, NOTE]), " "),
         command: on_host.or_else(|| joined(commands.reset(own), " && ")).or(usual.command),
-        checks_afterwards: notes(&["Then"]),
+        checks_afterwards: notes(&[THEN]),
         can_lose_commits: index.is_some()
             && own.action.verb == Verb::Reinit
             && matches!(rebuild.work, RebuildWork::Restore(_)),
-        unsafe_if: joined(notes(&["Risk", "Data loss"]), " "),
+        unsafe_if: joined(notes(&[RISK, DATA_LOSS]), " "),
         go_back: joined(notes(&[ROLLBACK]), " "),
         ..usual
     }

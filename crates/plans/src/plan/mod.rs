@@ -14,6 +14,7 @@ pub mod report;
 pub(crate) mod rows;
 pub mod step;
 pub mod text;
+pub(crate) mod titles;
 pub mod words;
 
 use patrolint_decision::dcs_loss::has_majority;

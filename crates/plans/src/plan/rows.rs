@@ -9,6 +9,7 @@ use crate::maintenance::runbook;
 use crate::plan::action::Verb;
 use crate::plan::report::Report;
 use crate::plan::step::{Step, Writes};
+use crate::plan::titles::{BEFORE, DATA_LOSS, DOWNTIME, PREPARE, RISK, THEN};
 use crate::plan::words;
 use crate::rebuild::Rebuild;
 use crate::rebuild::report::ON_HOST;
@@ -57,33 +58,33 @@ pub(crate) fn of(report: &Report, index: usize, deployment: &Deployment, detail:
             | Verb::RestartFirst
             | Verb::RestartAgain
     ) || step.action.verb == Verb::Stop && !step.action.is_of_whole_cluster();
-    rows.sentences("Data loss", false, step.loses.map(|why| format!("Possible, because {}.", exposure(why))));
-    rows.sentences("Downtime", is_usual, downtime(report, step, deployment, detail));
+    rows.sentences(DATA_LOSS, false, step.loses.map(|why| format!("Possible, because {}.", exposure(why))));
+    rows.sentences(DOWNTIME, is_usual, downtime(report, step, deployment, detail));
     rows.sentences("Effect", false, words::effect(step).map(str::to_owned));
-    rows.sentences("Risk", is_usual, words::risk(step));
-    rows.sentences("Risk", true, runbook::archive_trial(step, deployment));
+    rows.sentences(RISK, is_usual, words::risk(step));
+    rows.sentences(RISK, true, runbook::archive_trial(step, deployment));
     if detail == Detail::Full || !step.indispensable.is_empty() {
-        rows.sentences("Risk", true, words::margin(step));
+        rows.sentences(RISK, true, words::margin(step));
     }
     let hazards = report.hazards_after(index + 1, &[Severity::Error, Severity::Warning]);
-    rows.sentences("Risk", false, hazards.map(|hazard| format!("After this step: {hazard}.")));
+    rows.sentences(RISK, false, hazards.map(|hazard| format!("After this step: {hazard}.")));
     rows.sentences("Time limit", false, report.time_away(index).map(|text| format!("{text}.")));
     if index == 0 {
-        rows.sentences("Before", false, prerequisites(deployment));
-        rows.commands("Before", true, commands.access(&report.plan.steps));
-        rows.commands("Before", true, commands.wait(&report.plan.before));
+        rows.sentences(BEFORE, false, prerequisites(deployment));
+        rows.commands(BEFORE, true, commands.access(&report.plan.steps));
+        rows.commands(BEFORE, true, commands.wait(&report.plan.before));
     }
     rows.commands("Check", true, commands.guard(&step.action));
-    rows.sentences("Prepare", is_usual, runbook::drain(step, deployment));
-    rows.commands("Prepare", true, commands.checkpoint(step));
-    rows.commands("Prepare", true, commands.set_servers(step, DRAIN));
+    rows.sentences(PREPARE, is_usual, runbook::drain(step, deployment));
+    rows.commands(PREPARE, true, commands.checkpoint(step));
+    rows.commands(PREPARE, true, commands.set_servers(step, DRAIN));
     rows.commands("Run", false, commands.pause(step));
     rows.commands("Run", false, commands.of(&step.action, step));
     rows.commands("Run", false, commands.await_route(step));
     rows.commands("Run", false, commands.resume(step));
     rows.commands("Run", true, [DOWN, READY].map(|setting| commands.set_servers(step, setting)).concat());
     rows.commands("Wait", false, commands.wait(&step.awaited));
-    rows.sentences("Then", false, runbook::surroundings(step, deployment));
+    rows.sentences(THEN, false, runbook::surroundings(step, deployment));
     rows.commands("Verify", true, commands.verify(&step.action));
     let is_usual_check = is_usual && step.action.verb != Verb::UpgradePostgres;
     rows.sentences("Verify", is_usual_check, runbook::checks_afterwards(step, deployment, detail));
@@ -100,19 +101,19 @@ pub(crate) fn of(report: &Report, index: usize, deployment: &Deployment, detail:
 pub(crate) fn of_rebuild(report: &Report, rebuild: &Rebuild, step: &Step, index: Option<usize>) -> Vec<StepRow> {
     let (commands, mut rows) = (report.commands(&report.deployment), StepRows::default());
     let (later, notes): (Vec<_>, Vec<_>) =
-        report.notes_of_rebuild(rebuild, step, index).into_iter().partition(|(title, _)| *title == "Then");
+        report.notes_of_rebuild(rebuild, step, index).into_iter().partition(|(title, _)| *title == THEN);
     for (title, text) in notes {
         rows.sentences(title, false, [text]);
     }
     if index == Some(0) {
-        rows.sentences("Before", false, prerequisites(&report.deployment));
-        rows.commands("Before", true, commands.access(&report.plan.steps));
+        rows.sentences(BEFORE, false, prerequisites(&report.deployment));
+        rows.commands(BEFORE, true, commands.access(&report.plan.steps));
     }
     rows.commands(ON_HOST, false, commands.on_host(step));
     rows.commands("Run", false, commands.of(&step.action, step));
     rows.commands("Run", false, commands.reset(step));
     rows.commands("Wait", false, commands.wait(&step.awaited));
-    rows.sentences("Then", false, later.into_iter().map(|(_, text)| text));
+    rows.sentences(THEN, false, later.into_iter().map(|(_, text)| text));
     rows.0
 }
 
@@ -142,9 +143,9 @@ pub(crate) fn share_options(steps: &mut [Vec<StepRow>], options: &str) {
         row.text = shortened(row).unwrap_or_else(|| std::mem::take(&mut row.text));
     }
     let first = &mut steps[0];
-    let at = first.iter().position(|row| row.title == "Before" || row.is_command).unwrap_or(first.len());
+    let at = first.iter().position(|row| row.title == BEFORE || row.is_command).unwrap_or(first.len());
     let text = format!("{FUNCTION}() {{ patrolint \"$@\" {options}; }}");
-    first.insert(at, StepRow { title: "Before", text, is_routine: false, is_command: true });
+    first.insert(at, StepRow { title: BEFORE, text, is_routine: false, is_command: true });
 }
 
 fn downtime(report: &Report, step: &Step, deployment: &Deployment, detail: Detail) -> Option<String> {

@@ -20,6 +20,7 @@ use crate::plan::goal::Goal;
 use crate::plan::report::Report;
 use crate::plan::rows::StepRow;
 use crate::plan::step::Step;
+use crate::plan::titles::{NOTE, RISK};
 use crate::plan::{rows, words};
 use crate::rebuild::report::ON_HOST;
 use crate::script::deployment::Deployment;
@@ -67,7 +68,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
     .concat();
     preface.retain(|(title, _)| *title != PASSED || !assessment.is_good() || detail == Detail::Full);
     if detail != Detail::Full {
-        preface.extend(unknowns::doubts(&report.seen).map(|text| ("Risk", text)));
+        preface.extend(unknowns::doubts(&report.seen).map(|text| (RISK, text)));
         preface.extend(unknowns::assumptions(&report.assumptions, detail).into_iter().map(|text| ("Assumes", text)));
     }
     preface.extend(next_action(report));
@@ -219,14 +220,14 @@ fn notes(report: &Report) -> Vec<Field> {
     let is_up = |name: &String| report.plan.before.iter().any(|it| it.to_string() == format!("{name}.state=up"));
     let needless = match &report.plan.goal {
         Goal::Reinit(name) if is_up(name) && report.plan.obstacle.is_none() => {
-            Some(("Note", format!("{name} is streaming, so it may not need a reinit.")))
+            Some((NOTE, format!("{name} is streaming, so it may not need a reinit.")))
         }
         _ => None,
     };
     let is_stopped = report.plan.goal.begins_stopped() || report.plan.rebuild.as_ref().is_some_and(|it| !it.is_running);
     let is_start = report.progress.is_none() && is_stopped && report.plan.obstacle.is_none();
     let expired = "The key of a stopped member expires. If this plan lacks a member, add it with --node.";
-    let expired = is_start.then(|| ("Note", expired.to_owned()));
+    let expired = is_start.then(|| (NOTE, expired.to_owned()));
     progress.map(|it| ("Progress", words::progress(it))).chain(needless).chain(expired).collect()
 }
 
@@ -256,7 +257,11 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
             _ => "Warning",
         };
         let is_said = is_brief || report.lacks_fact();
-        let note = if title == "Error" && !is_said { " This does not block the plan." } else { "" };
+        let note = if !blocks && finding.severity == Severity::Error && !is_said {
+            " This does not block the plan."
+        } else {
+            ""
+        };
         fields.push((title, format!("{} ({}).{note}", group.message, finding.code)));
         fields.extend(group.similar.into_iter().map(|text| ("", text)));
         if is_brief {
@@ -273,7 +278,7 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
         };
         fields.extend(help.iter().flat_map(|help| help.lines()).map(|help| (FIX, help.to_owned())));
         fields.extend(
-            group.notes.into_iter().enumerate().map(|(index, text)| (if index == 0 { "Note" } else { "" }, text)),
+            group.notes.into_iter().enumerate().map(|(index, text)| (if index == 0 { NOTE } else { "" }, text)),
         );
     }
     if is_brief && !fields.is_empty() {

@@ -7,6 +7,7 @@ use patrolint_model::time::human_duration;
 use crate::plan::action::Verb;
 use crate::plan::report::Report;
 use crate::plan::step::Step;
+use crate::plan::titles::{DO, THEN};
 use crate::rebuild::words::Note;
 use crate::rebuild::{Rebuild, RebuildWork, commands, words};
 use crate::restore::target::RestoreTarget;
@@ -58,18 +59,18 @@ impl Report {
     /// What to know at a step. `index` is `None` in the rollback.
     pub(crate) fn notes_of_rebuild(&self, rebuild: &Rebuild, step: &Step, index: Option<usize>) -> Vec<Note> {
         if let Some(operator) = self.deployment.operator {
-            return vec![("Do", words::operators_way(operator, rebuild))];
+            return vec![(DO, words::operators_way(operator, rebuild))];
         }
         let mut notes = words::notes(rebuild, &step.action);
         let Some(index) = index else {
-            return notes.into_iter().filter(|(title, _)| *title == "Do").collect();
+            return notes.into_iter().filter(|(title, _)| *title == DO).collect();
         };
         if Some(self.number(index)) == self.point_of_no_return() {
             let text = "Not possible once this step has begun, because clients can write. Until then, run the script with --execute --rollback; -v shows those steps.";
             notes.insert(0, (ROLLBACK, text.to_owned()));
         }
         if index + 1 == self.plan.steps.len() {
-            notes.extend(words::afterwards(rebuild).into_iter().map(|text| ("Then", text)));
+            notes.extend(words::afterwards(rebuild).into_iter().map(|text| (THEN, text)));
         }
         notes
     }

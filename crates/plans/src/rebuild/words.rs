@@ -8,6 +8,7 @@ use patrolint_model::pod_owner::Operator;
 use patrolint_model::syntax::shell::quoted;
 
 use crate::plan::action::{Action, Verb};
+use crate::plan::titles::{DATA_LOSS, DO, NOTE, PREPARE, RISK, THEN};
 use crate::plan::words::restore_target;
 use crate::rebuild::commands::{restore_options, work_folder};
 use crate::rebuild::facts::Archiver;
@@ -26,17 +27,17 @@ pub(crate) fn notes(rebuild: &Rebuild, action: &Action) -> Vec<Note> {
         RebuildWork::Upgrade(upgrade) => of_upgrade(rebuild, upgrade, action),
     };
     let shared = match (action.verb, &rebuild.archiver) {
-        (Verb::Stop, _) if is_first && rebuild.is_running => Some(("Prepare", "Stop the applications and the scheduled backups.".to_owned())),
+        (Verb::Stop, _) if is_first && rebuild.is_running => Some((PREPARE, "Stop the applications and the scheduled backups.".to_owned())),
         (Verb::ResetDcs, _) => Some((
-            "Note",
+            NOTE,
             "Patroni restores the dynamic configuration from patroni.dynamic.json in the data directory. The saved file is for comparison.".to_owned(),
         )),
-        (Verb::Reinit, _) => Some(("Data loss", format!("This deletes the old data of {member}."))),
+        (Verb::Reinit, _) => Some((DATA_LOSS, format!("This deletes the old data of {member}."))),
         (Verb::BackUp, Archiver::PgBackRest(program)) if program.has_repository_host => {
-            Some(("Do", format!("On the repository host, run pgbackrest --stanza={} --type=full backup.", quoted(&program.stanza))))
+            Some((DO, format!("On the repository host, run pgbackrest --stanza={} --type=full backup.", quoted(&program.stanza))))
         }
-        (Verb::BackUp, Archiver::WalG) => Some(("Do", format!("On {member}, run wal-g backup-push with the settings of archive_command."))),
-        (Verb::BackUp, Archiver::Other) => Some(("Do", "Use your backup tool.".to_owned())),
+        (Verb::BackUp, Archiver::WalG) => Some((DO, format!("On {member}, run wal-g backup-push with the settings of archive_command."))),
+        (Verb::BackUp, Archiver::Other) => Some((DO, "Use your backup tool.".to_owned())),
         _ => None,
     };
     shared.into_iter().chain(own).collect()
@@ -50,12 +51,12 @@ fn of_restore(rebuild: &Rebuild, restore: &Restore, Action { verb, subject, .. }
     let again = format!("--candidate {subject}{}", String::from_iter(leader.chain(others)));
     let note = match verb {
         Verb::CheckBackup => (
-            "Risk",
+            RISK,
             "The files in the repository were not read. If there is time, check them first with pgbackrest verify or wal-g wal-verify.".to_owned(),
         ),
-        Verb::ArchiveWal if rebuild.is_running => ("Note", "Its shutdown archives what it writes after this.".to_owned()),
+        Verb::ArchiveWal if rebuild.is_running => (NOTE, "Its shutdown archives what it writes after this.".to_owned()),
         Verb::ArchiveWal => {
-            ("Data loss", format!("If {subject} has crashed, its last segment is incomplete. The commits in it are not archived."))
+            (DATA_LOSS, format!("If {subject} has crashed, its last segment is incomplete. The commits in it are not archived."))
         }
         Verb::RestoreBackup if rebuild.archiver == Archiver::WalG => {
             let parameter = match restore.target {
@@ -66,30 +67,30 @@ fn of_restore(rebuild: &Rebuild, restore: &Restore, Action { verb, subject, .. }
             };
             let target = parameter.map(|name| format!("{name} = '{}', recovery_target_action = promote, ", restore.target));
             let timeline = restore.timeline.map_or_else(|| "current".to_owned(), |number| number.to_string());
-            ("Do", format!(
+            (DO, format!(
                 "Empty the data directory of {subject}, and run wal-g backup-fetch with it and {}. Create recovery.signal there. In postgresql.auto.conf, set {}recovery_target_timeline = '{timeline}', and a restore_command with wal-g wal-fetch.",
                 restore.backup,
                 target.unwrap_or_default(),
             ))
         }
-        Verb::RestoreBackup => ("Note", match rebuild.former_leader.as_ref().filter(|_| !restore.copies_data) {
+        Verb::RestoreBackup => (NOTE, match rebuild.former_leader.as_ref().filter(|_| !restore.copies_data) {
             Some(keeper) => format!("This overwrites the data of {subject}. {keeper} keeps the present data until it is rebuilt."),
             None => format!("This overwrites the data of {subject}, but not their copy."),
         }),
         Verb::Replay if restore.target != RestoreTarget::Latest => {
-            ("Risk", format!("If recovery does not find the target, or no commit after it, the server stops with an error. PostgreSQL 12 and older replay the whole archive instead. Then roll back, or plan again with another target and {again}."))
+            (RISK, format!("If recovery does not find the target, or no commit after it, the server stops with an error. PostgreSQL 12 and older replay the whole archive instead. Then roll back, or plan again with another target and {again}."))
         }
         Verb::Inspect => {
             let login = rebuild.members.get(subject).and_then(|it| it.login.iter().skip_while(|word| *word != "-U").nth(1));
             let user = login.map(|name| format!(" -U {}", quoted(name))).unwrap_or_default();
-            ("Do", format!(
+            (DO, format!(
                 "As postgres on {subject}, connect with psql -h {work} -p 5432{user}. No client can connect yet. If the data are not what you want, stop here, and roll back or plan again with another target and {again}."
             ))
         }
         Verb::Start if *subject == rebuild.member => {
-            ("Risk", "Roles have their passwords of that time again. If one of Patroni's has changed since, set it again.".to_owned())
+            (RISK, "Roles have their passwords of that time again. If one of Patroni's has changed since, set it again.".to_owned())
         }
-        Verb::BackUp => ("Risk", "A new backup can expire old ones, and with them earlier targets.".to_owned()),
+        Verb::BackUp => (RISK, "A new backup can expire old ones, and with them earlier targets.".to_owned()),
         _ => return Vec::new(),
     };
     vec![note]
@@ -98,27 +99,27 @@ fn of_restore(rebuild: &Rebuild, restore: &Restore, Action { verb, subject, .. }
 fn of_upgrade(rebuild: &Rebuild, upgrade: &Upgrade, Action { verb, subject, .. }: &Action) -> Vec<Note> {
     match verb {
         Verb::CheckUpgrade => {
-            vec![("Note", "The cluster keeps running, so you can do this days before the rest.".to_owned())]
+            vec![(NOTE, "The cluster keeps running, so you can do this days before the rest.".to_owned())]
         }
         Verb::TrySchema => vec![(
-            "Note",
+            NOTE,
             "pg_upgrade would fail on the same error, but only during the downtime. If the error is in CREATE EXTENSION, you can skip this step.".to_owned(),
         )],
         Verb::UpgradeData if upgrade.mode == TransferMode::Link => {
-            vec![("Risk", "Do not start the new server yourself. That changes the linked files, and prevents the rollback.".to_owned())]
+            vec![(RISK, "Do not start the new server yourself. That changes the linked files, and prevents the rollback.".to_owned())]
         }
         Verb::Unconfigure => {
             let old = rebuild.members.iter().filter_map(|(name, it)| {
                 let (bin_dir, directories) = (it.bin_dir.as_ref()?, it.directories.as_ref()?);
-                Some(("Do", format!("On {name}, the programs were in {bin_dir}, and the data in {}.", directories.data_dir)))
+                Some((DO, format!("On {name}, the programs were in {bin_dir}, and the data in {}.", directories.data_dir)))
             });
             old.collect()
         }
-        Verb::Configure => edits(rebuild, upgrade).into_iter().map(|text| ("Do", text)).collect(),
+        Verb::Configure => edits(rebuild, upgrade).into_iter().map(|text| (DO, text)).collect(),
         Verb::Analyze => {
             let file = format!("{}/update_extensions.sql", work_folder(rebuild));
             vec![(
-                "Then",
+                THEN,
                 format!("If pg_upgrade has written {file}, run it with psql on {subject} once the replicas stream."),
             )]
         }

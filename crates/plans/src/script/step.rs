@@ -10,6 +10,7 @@ use crate::plan::action::{Action, Verb};
 use crate::plan::condition::{Aspect, Condition};
 use crate::plan::rows::StepRow;
 use crate::plan::step::Step;
+use crate::plan::titles::DO;
 use crate::script::command::{Commands, DOWN, DRAIN, READY, arguments};
 
 const INDENT: &str = "    ";
@@ -76,7 +77,7 @@ impl StepWriter<'_> {
     fn action(&self) -> Vec<String> {
         let (commands, step) = (self.commands, self.step);
         let mut lines = self.statement_of_loss();
-        lines.extend(self.rows.iter().filter(|row| row.title == "Do").map(|row| print(&row.text)));
+        lines.extend(self.rows.iter().filter(|row| row.title == DO).map(|row| print(&row.text)));
         if let Some(guard) = commands.guard(&step.action) {
             // The whole prediction says what would be lost now.
             let quiet = if step.loses.is_some() { "" } else { " --quiet" };
