@@ -3,6 +3,7 @@
 
 Two builds must print the same standard output and standard error, and end with the same exit code: for every command, in each of
 its formats, on every recording. `--cases` adds folders of field cases, each with an `expect.json` that lists its command lines.
+A debug build reads the pages of its checkout, so build the two programs in different folders.
 """
 
 import argparse

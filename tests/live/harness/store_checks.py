@@ -34,3 +34,10 @@ class StoreChecks:
         outcome = patrolint('predict', 'crash', *way, *self.transport)
         self.assertEqual((2, ''), (outcome.code, outcome.stdout))
         self.assertRegex(outcome.stderr, reason)
+
+    def assert_empty(self, *way):
+        """The DCS answers without a key of the cluster, which is a state of that cluster."""
+        outcome = patrolint('status', '--format', 'json', *way, *self.transport)
+        self.assertEqual((1, 'critical'), (outcome.code, outcome.json['assessment']['verdict']), outcome.stderr)
+        self.assertIn('PTL495', [finding['code'] for finding in outcome.json['findings']])
+        return outcome

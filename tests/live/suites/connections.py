@@ -78,7 +78,7 @@ ROWS = [
     *(Row(f'server: {kind}', kind) for kind in ('rsa', 'p384', 'p521', 'ed25519')),
     Row('an authority on P-521', 'below-p521', cacert='p521-ca.crt'),
     Row('an authority of X.509 version 1', 'below-v1', cacert='v1-ca.crt'),
-    Row('an expired authority', 'below-expired', cacert='expired-ca.crt', refused=INVALID_AUTHORITY),
+    Row('an expired authority', 'below-expired', cacert='expired-ca.crt', refused='an authority has expired'),
     Row('an authority that is not marked as one', 'below-unmarked', cacert='unmarked-ca.crt', refused=INVALID_AUTHORITY),
     Row('an intermediate authority', 'below-intermediate'),
     Row('self-signed, as cacert', 'self-signed', cacert='self-signed.crt'),
@@ -120,10 +120,10 @@ REST_ROWS = [
     Row('ctl.insecure', 'v1', cacert=None, ctl={'insecure': True}),
     insecure('X.509 version 1', 'v1'),
     insecure('version 1, expired', 'v1-expired', refused='(?i)expired'),
-    insecure('version 1, from an authority of the same name', 'v1-of-namesake', refused='no trusted authority'),
-    insecure('version 1, a bad signature', 'v1-damaged', refused='no trusted authority'),
+    insecure('version 1, from an authority of the same name', 'v1-of-namesake', refused=BAD_SIGNATURE),
+    insecure('version 1, a bad signature', 'v1-damaged', refused=BAD_SIGNATURE),
     insecure('version 1 on P-521', 'v1-p521', cacert='p521-ca.crt'),
-    insecure('version 1 on P-521, a bad signature', 'v1-p521-damaged', cacert='p521-ca.crt', refused='no trusted authority'),
+    insecure('version 1 on P-521, a bad signature', 'v1-p521-damaged', cacert='p521-ca.crt', refused=BAD_SIGNATURE),
     # etcd does not start with such a key.
     *(insecure(f'a bad handshake: {name}', name, refused=BAD_SIGNATURE) for name in ('wrong-key', 'p521-wrong-key', 'v1-wrong-key')),
     insecure('version 1, below an intermediate', 'v1-below-intermediate'),
@@ -231,8 +231,8 @@ class ConnectionsTest(unittest.TestCase):
         else:
             self.assertEqual('', ours.stderr)
 
-    def compare_etcd(self, row, sections):
-        self.compare(row, sections, ['show-config'], 'ttl: 30')
+    def compare_etcd(self, row, sections, release=RELEASE):
+        self.compare(row, sections, ['show-config'], 'ttl: 30', release)
 
     def compare_rest_api(self, release, rows):
         lab = Lab(self.servers, release, nodes=1, settings={'loop_wait': 1})
@@ -320,12 +320,13 @@ class ConnectionsTest(unittest.TestCase):
             (Row('a user'), {'host': address, **user}),
             (Row('a user in the URL'), {'url': f'http://{USER}:{SECRET}@{address}'}),
             (Row('a user in variables', variables={**variables, 'PATRONI_ETCD3_HOST': address}), {'host': address}),
-            (Row('a user in variables needs another variable', variables=variables, refused='user name is empty'), {'host': address}),
             (Row('url drops the user of the section', refused='user name is empty'), {'url': url, **user}),
             (Row('a wrong password', refused='authentication failed'), {'host': address, **user, 'password': 'wrong'}),
         ):
             with self.subTest(row.title):
                 self.compare_etcd(row, {'etcd3': section})
+        # Before 4.1.6, patronictl needs another variable of the section. patrolint does what the newest release does.
+        self.compare_etcd(Row('only a user in variables', variables=variables), {'etcd3': {'host': address}}, '5.0.0')
 
 
 if __name__ == '__main__':

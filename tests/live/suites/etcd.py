@@ -80,7 +80,7 @@ class EtcdTest(StoreChecks, unittest.TestCase):
         self.assert_works(etcd, '--dcs', url, '--scope', 'demo')
         self.assertEqual('', self.predict('--dcs', f'{url}/service', '--scope', 'demo').stderr)
         self.assert_fails('no cluster other .*\n.*it contains demo', '--dcs', url, '--scope', 'other')
-        self.assert_fails('no cluster demo below /elsewhere', '--dcs', f'{url}/elsewhere', '--scope', 'demo')
+        self.assert_empty('--dcs', f'{url}/elsewhere', '--scope', 'demo')
 
     def test_tls(self):
         certificates = Certificates(self.servers)
@@ -164,7 +164,7 @@ class EtcdTest(StoreChecks, unittest.TestCase):
     def test_other_api(self):
         etcd = Etcd(self.servers)
         Recorded(self.servers, RECORDED).load(etcd)
-        self.assert_fails('no cluster demo', '--online', '-c', self.servers.configuration({'etcd': {'hosts': etcd.hosts}}))
+        self.assert_empty('--online', '-c', self.servers.configuration({'etcd': {'hosts': etcd.hosts}}))
 
     def test_a_full_database(self):
         etcd = Etcd(self.servers, quota_bytes=1 << 20)

@@ -41,7 +41,7 @@ class GrpcTest(etcd.EtcdTest):
         for settings in (own, {'cacert': certificates.client, **own}, {'cacert': certificates.authority}):
             self.assert_fails('TLS fails', *way(**settings), '--rest-timeout', '1')
         self.assert_fails('cannot use .*nowhere.crt', *way(cacert='nowhere.crt', **own))
-        self.assert_fails('cannot skip the verification of certificates', *way(**own), '--insecure')
+        self.predict(*way(**own), '--insecure')
 
 
 class NewerGrpcTest(etcd.NewerEtcdTest):

@@ -85,6 +85,12 @@ class Case(unittest.TestCase):
         self.assertEqual((2, ""), (outcome.code, outcome.stdout), outcome.text)
         self.assertRegex(" ".join(outcome.stderr.split()), reason)
 
+    def assert_empty(self, *options):
+        outcome = patrolint("status", "--format", "json", *options)
+        self.assertEqual(1, outcome.code, outcome.text)
+        self.assertIn("PTL495", [finding["code"] for finding in outcome.json["findings"]])
+        return outcome
+
 
 class WithCluster:
     """What holds for both kinds of objects."""
@@ -194,7 +200,7 @@ class EndpointsTest(WithCluster, Case):
         encoded = base64.b64encode(SECRET.encode()).decode()
         for user, reason in (
             ({"token": [SECRET]}, "it cannot be parsed, line 1 column"),
-            ({"client-certificate-data": encoded, "client-key-data": encoded}, "PEM"),
+            ({"client-certificate-data": encoded, "client-key-data": encoded}, "the certificate chain is empty"),
             (program("sh", "-c", f"echo {SECRET}; echo {SECRET} >&2; exit 1"), r"credentials program fails \(exit status: 1\)"),
             (program("sh", "-c", f'echo "[{SECRET}"'), "its credentials are unusable"),
             (program(f"/nowhere/{SECRET}"), "cannot be started: no such file"),
@@ -319,13 +325,13 @@ class ObjectsTest(Case):
         outcome = patrolint("check", "--all-scopes", "--format", "json", *way("many"), "--dcs-timeout", "60", timeout=240)
         # Ten members, and /leader, /status, /config and /initialize.
         self.assertEqual([14] * 60, [cluster["dcs_keys"] for cluster in outcome.json["inputs"]["clusters"]], outcome.stderr)
-        self.assert_fails("no cluster demo .*it contains c0", *way("many"), "--dcs-timeout", "60")
+        self.assertRegex(self.assert_empty(*way("many"), "--dcs-timeout", "60").stderr, "no keys of demo, but it contains c0")
         page = SERVERS.folder / "page.json"
         page.write_text(API.kubectl("get", "--raw", "/api/v1/namespaces/many/pods?limit=15"))
         self.assertIn("one page of a longer list", patrolint("check", page).text)
 
     def test_a_namespace_without_clusters(self):
-        self.assert_fails("no cluster demo below /nothing", *way("nothing"))
+        self.assert_empty(*way("nothing"))
 
 
 class MisbehaviourTest(Case):

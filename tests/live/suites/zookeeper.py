@@ -85,7 +85,7 @@ class ZooKeeperTest(StoreChecks, unittest.TestCase):
         Recorded(self.servers, RECORDED).load(zookeeper)
         host, = zookeeper.hosts
         self.assertEqual('', self.predict(*self.way(hosts=[f'{host}/below/that'])).stderr)
-        self.assert_fails('no cluster demo', *self.way(hosts=[host]))
+        self.assert_empty(*self.way(hosts=[host]))
 
     def test_acl(self):
         from kazoo.security import make_digest_acl
