@@ -115,7 +115,7 @@ pub struct Claims {
     /// The checks that were not made, each with the reason.
     unread: Vec<(Claim, String)>,
     /// The facts that the steps need, each with how to get it.
-    missing_facts: Vec<(String, String)>,
+    missing_facts: Vec<(Claim, String, String)>,
 }
 
 impl Claims {

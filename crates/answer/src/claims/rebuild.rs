@@ -7,9 +7,10 @@ use patrolint_model::severity::Severity;
 use crate::claims::{Claims, MissingTest, Standing};
 
 impl Claims {
-    /// Adds claims whose checks follow. Each check has to refute its claim, or say that it was not made, unless it passes.
+    /// Adds claims, before or after their checks. Each check has to refute its claim, or say that it was not made, unless it passes.
     pub fn require(&mut self, claims: &[Claim]) {
         self.standings.extend(claims.iter().map(|claim| (*claim, Standing::Shown)));
+        self.update_standings();
     }
 
     /// Adds an error, which refutes the claim, or a warning, which is a risk for the user to weigh. Both texts are clauses.
@@ -19,9 +20,7 @@ impl Claims {
         if !self.problems.contains(&found) {
             self.problems.push(found);
         }
-        if severity == Severity::Error {
-            self.set_standing(claim, Standing::Refuted(Vec::new()));
-        }
+        self.update_standings();
     }
 
     /// Adds an error.
@@ -43,12 +42,10 @@ impl Claims {
     /// Notes that a check was not made. `reason` is short, and says how to make it if that is possible.
     pub fn unread(&mut self, claim: Claim, reason: impl Into<String>) {
         let check = (claim, reason.into());
-        if self.standings.contains(&(claim, Standing::Shown)) {
-            self.set_standing(claim, Standing::NotTried(MissingTest::Check(check.1.clone())));
-        }
         if !self.unread.contains(&check) {
             self.unread.push(check);
         }
+        self.update_standings();
     }
 
     /// Notes that a check needs the host of this member.
@@ -58,13 +55,11 @@ impl Claims {
 
     /// Notes that the steps need a fact that the input lacks.
     pub fn lack(&mut self, claim: Claim, fact: String, how_to_get: impl Into<String>) {
-        let missing = (fact, how_to_get.into());
+        let missing = (claim, fact, how_to_get.into());
         if !self.missing_facts.contains(&missing) {
             self.missing_facts.push(missing);
         }
-        if self.first_blocker(claim).is_none() {
-            self.set_standing(claim, Standing::NotTried(MissingTest::Fact));
-        }
+        self.update_standings();
     }
 
     /// The errors or the warnings, each with the claim that it speaks against.
@@ -78,17 +73,40 @@ impl Claims {
     }
 
     /// The facts that the steps need, each with how to get it.
-    pub fn missing_facts(&self) -> &[(String, String)] {
-        &self.missing_facts
+    pub fn missing_facts(&self) -> impl Iterator<Item = (String, String)> {
+        self.missing_facts.iter().map(|(_, fact, how_to_get)| (fact.clone(), how_to_get.clone()))
     }
 
     pub(super) fn first_blocker(&self, claim: Claim) -> Option<&Problem> {
         self.problems(Severity::Error).find(|(against, _)| *against == claim).map(|(_, problem)| problem)
     }
 
-    fn set_standing(&mut self, claim: Claim, standing: Standing) {
-        if let Some((_, known)) = self.standings.iter_mut().find(|(known, _)| *known == claim) {
-            *known = standing;
+    fn update_standings(&mut self) {
+        self.standings = self.standings.iter().map(|(claim, _)| (*claim, self.standing_of(*claim))).collect();
+    }
+
+    fn standing_of(&self, claim: Claim) -> Standing {
+        if self.first_blocker(claim).is_some() {
+            Standing::Refuted(Vec::new())
+        } else if self.missing_facts.iter().any(|(needy, ..)| *needy == claim) {
+            Standing::NotTried(MissingTest::Fact)
+        } else if let Some((_, reason)) = self.unread.iter().find(|(open, _)| *open == claim) {
+            Standing::NotTried(MissingTest::Check(reason.clone()))
+        } else {
+            Standing::Shown
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_check_counts_if_it_comes_before_its_claim() {
+        let mut claims = Claims::default();
+        claims.unread(Claim::Archiving, "not tried");
+        claims.require(&[Claim::Space, Claim::Archiving]);
+        assert_eq!(Vec::from_iter(claims.json().iter().map(|claim| claim.standing)), ["shown", "not_shown"]);
     }
 }

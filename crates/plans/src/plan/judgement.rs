@@ -51,8 +51,8 @@ impl Report {
         let version = self.plan.obstacle.as_ref().filter(|it| it.is_missing_version() && !is_asked(it));
         let version = version.map(|it| obstacle::obstacle(it, &self.plan.goal)).map(|it| (it.cause, it.remedy));
         // No further fact would remove a blocker.
-        let others = self.claims.missing_facts().iter().filter(|_| self.plan.obstacle.is_none());
-        version.into_iter().chain(others.cloned())
+        let others = self.claims.missing_facts().filter(|_| self.plan.obstacle.is_none());
+        version.into_iter().chain(others)
     }
 
     pub(crate) fn finished(&self) -> Option<&Outcome> {
