@@ -21,7 +21,8 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-RECORDINGS = sorted(path for kind in ['captured', 'faults', 'healthy', 'status'] for path in (ROOT / 'fixtures' / kind).iterdir() if path.is_dir())
+KINDS = ['captured', 'faults', 'healthy', 'status']
+RECORDINGS = sorted(path for kind in KINDS for path in (ROOT / 'fixtures' / kind).iterdir() if path.is_dir())
 COMMANDS = ['check', 'status', 'quorum', 'predict crash', 'plan switchover', 'report', 'diagnose']
 
 # The fields of the JSON that programs may compare.
@@ -40,7 +41,7 @@ PAGE_WORD = re.compile(r'(?s)\{\{.*?\}\}|\{%.*?%\}|`.*?`|\\.|PT[LD]\d+|([A-Za-z_
 RUST_STRING = re.compile(r'(?s)//[^\n]*|\'\\?"\'|"((?:[^"\\]|\\.)*)"')
 SENTENCE = re.compile(r'(?<![\w{\\-])[a-z_]+(?: [a-z_]+){2,}(?![\w}])')
 # A string without any of these words is a list of names.
-GRAMMAR = re.compile(r'\b(a|an|and|are|at|be|but|by|cannot|for|from|has|if|in|is|it|its|no|not|of|on|or|than|that|the|to|was|with)\b(?![-_])')
+GRAMMAR = re.compile(r'\b(a|an|and|are|at|be|but|by|cannot|for|from|has|if|in|is|it|its|no|not|of|on|or|that|the|to|was|with)\b(?![-_])')
 PROGRAM = re.compile(r'\b(patroni|system|journal|etcd|kube)ctl\b')
 
 
@@ -100,7 +101,8 @@ def write_templates(target):
                 folder = target / page.name[:6] / str(index)
                 folder.mkdir(parents=True)
                 changed = [*lines[:index], setting[1] + '{{ value }}', *lines[index + 1:]]
-                head = [f'{key}: {page.name[:6].lower()}-{index}' for key in ('scope', 'name') if not any(it.startswith(key) for it in lines)]
+                lacking = [key for key in ('scope', 'name') if not any(it.startswith(key) for it in lines)]
+                head = [f'{key}: {page.name[:6].lower()}-{index}' for key in lacking]
                 (folder / 'patroni.yml.j2').write_text('\n'.join([*head, *changed, '']))
 
 

@@ -90,7 +90,7 @@ ROWS = [
     Row('a DNS name', 'dns-name', 'localhost'),
     Row('a wrong name', 'wrong-name', refused='not valid for this name'),
     Row('a name only in the common name', 'common-name', 'localhost', has_old_urllib3=True),
-    Row('the common name beside other names', 'common-name-and-other', 'localhost', has_old_urllib3=True, refused='not valid for this name'),
+    Row('a common name beside others', 'common-name-and-other', 'localhost', has_old_urllib3=True, refused='not valid for this name'),
     Row('server: X.509 version 1', 'v1', 'localhost', has_old_urllib3=True),
     Row('expired', 'expired', refused='(?i)expired'),
     Row('a bad signature', 'damaged', refused=BAD_SIGNATURE),
@@ -156,7 +156,8 @@ def old_urllib3():
     """A folder for PYTHONPATH."""
     folder = environment(RELEASE).with_name('urllib3-1')
     if not folder.exists():
-        subprocess.run([environment(RELEASE) / 'bin' / 'python', '-m', 'pip', 'install', '--quiet', '--target', folder, 'urllib3==1.26.20'], check=True)
+        pip = [environment(RELEASE) / 'bin' / 'python', '-m', 'pip']
+        subprocess.run([*pip, 'install', '--quiet', '--target', folder, 'urllib3==1.26.20'], check=True)
     return str(folder)
 
 
