@@ -36,6 +36,9 @@ pub struct Catalog {
     pub major: Option<u8>,
     /// The archived WAL of each repository.
     pub archives: Vec<Archive>,
+    /// The backups from before each `stanza-upgrade`, the oldest version first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub earlier: Vec<Self>,
 }
 
 /// The archived WAL in one repository.

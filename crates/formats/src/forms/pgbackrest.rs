@@ -44,7 +44,7 @@ pub(super) fn is_plain_info(text: &str) -> bool {
 fn catalog(stanza: &Node) -> Option<Catalog> {
     let name = stanza.get("name")?.as_str()?;
     let code = integer(stanza.at(&["status", "code"])?)?;
-    // After stanza-upgrade a repository lists several databases. Only the last one can be restored into this cluster.
+    // After stanza-upgrade a repository lists several databases. The last one is the cluster as it is now.
     let mut current = BTreeMap::new();
     for database in stanza.get("db")?.as_sequence()? {
         let (repository, id) = key_of(database)?;
@@ -78,8 +78,28 @@ fn catalog(stanza: &Node) -> Option<Catalog> {
         archive_timeline: archived.max(),
         major: archives.first().and_then(|archive| archive.id.split(['-', '.']).next()?.parse().ok()),
         archives,
+        earlier: earlier_catalogs(stanza, name, &current.values().map(|(_, identifier)| *identifier).collect()),
         ..Catalog::of(backups)
     })
+}
+
+/// A catalog for each database that has backups, and none of these system identifiers.
+fn earlier_catalogs(stanza: &Node, name: &str, current: &BTreeSet<u64>) -> Vec<Catalog> {
+    let list = |name: &str| stanza.get(name).and_then(Node::as_sequence).unwrap_or_default();
+    let catalog = |database: &Node| {
+        let identifier = integer(database.get("system-id")?).filter(|it| !current.contains(it))?;
+        let is_own = |item: &&Node| item.get("database").and_then(key_of) == key_of(database);
+        let backups = Vec::from_iter(list("backup").iter().filter(is_own).filter_map(backup));
+        (!backups.is_empty()).then(|| Catalog {
+            name: Some(name.to_owned()),
+            system_ids: BTreeSet::from([identifier.to_string()]),
+            archive_timeline: list("archive").iter().filter(is_own).find_map(|it| timeline_of_segment(it.get("max")?)),
+            major: database.get("version").and_then(Node::as_str).and_then(|it| it.split('.').next()?.parse().ok()),
+            archives: list("archive").iter().filter(is_own).filter_map(archive).collect(),
+            ..Catalog::of(backups)
+        })
+    };
+    list("db").iter().filter_map(catalog).collect()
 }
 
 /// The number of a database's repository, and its own number there.

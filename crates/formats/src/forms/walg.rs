@@ -38,15 +38,17 @@ fn backup(item: &Node) -> Option<Backup> {
         let time: jiff::Timestamp = item.get(name)?.as_str()?.parse().ok()?;
         u64::try_from(time.as_second()).ok()
     };
+    let name = item.get("backup_name")?.as_str()?;
     Some(Backup {
-        name: item.get("backup_name")?.as_str()?.to_owned(),
+        name: name.to_owned(),
         // `time` is when the file was last changed, which a copy or `backup-mark` renews.
         finished_at: seconds("finish_time").or_else(|| seconds("time"))?,
         timeline: timeline_of_segment(item.get("wal_file_name")?),
         first_segment: item.get("wal_file_name").and_then(Node::as_str).map(str::to_owned),
         start_lsn: item.get("start_lsn").and_then(integer),
         stop_lsn: item.get("finish_lsn").and_then(integer),
-        bytes: item.get("uncompressed_size").and_then(integer),
+        // The size of a delta is only that of its changes.
+        bytes: item.get("uncompressed_size").and_then(integer).filter(|_| !name.contains("_D_")),
         ..Backup::default()
     })
 }

@@ -14,6 +14,7 @@ pub(crate) mod marks;
 mod memory;
 mod network;
 pub(crate) mod node;
+mod path_files;
 mod permissions;
 mod pgbackrest;
 mod postgresql_conf;

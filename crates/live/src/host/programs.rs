@@ -138,7 +138,8 @@ pub(super) fn library_directory(postgres: &Path) -> Option<PathBuf> {
 
 /// The section `scripts`: the program of each command in the configuration, and a local directory that WAL is archived to.
 pub(crate) fn scripts(node: &Node) -> SectionResult {
-    let methods = node.settings.get("postgresql.create_replica_methods").unwrap_or_default();
+    let methods = node.settings.get("postgresql.create_replica_methods");
+    let methods = methods.or(node.settings.get("postgresql.create_replica_method")).unwrap_or_default();
     let is_method = |route: &str| {
         let method = route.strip_prefix("postgresql.").and_then(|rest| rest.strip_suffix(".command"));
         method.is_some_and(|method| methods.split(',').any(|used| used == method))

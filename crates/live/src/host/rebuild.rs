@@ -11,6 +11,7 @@ use patrolint_formats::postgres_layout::{DataDirectories, bin_dirs};
 
 use crate::host::disks::directories;
 use crate::host::node::{Node, SectionResult, list, read_text};
+use crate::host::path_files;
 use crate::host::permissions::{Need, Usability, examine};
 use crate::host::programs::{head, library_directory, program, runnable, version};
 
@@ -67,6 +68,10 @@ pub(crate) fn section(node: &Node) -> SectionResult {
         Some(installation(node, new, &directory, Path::new(&current.upgraded(old, new).data_dir)))
     });
     let measured = directories(node).into_iter().filter(|(name, _)| name == "data" || name.starts_with("tablespace"));
+    let is_linked = |(name, path): &(String, PathBuf)| {
+        (name == "wal" || name.starts_with("tablespace")) && !path.starts_with(&node.data_dir)
+    };
+    let linked = directories(node).into_iter().filter(is_linked);
     let control = ["pg_control", "pg_control.old"].map(|name| head(&node.data_dir.join("global").join(name), 8));
     let system_id = control.into_iter().flatten().find_map(|bytes| Some(u64::from_ne_bytes(bytes.try_into().ok()?)));
     Ok(Some(json!({
@@ -74,7 +79,10 @@ pub(crate) fn section(node: &Node) -> SectionResult {
         "config_dir": current.config_dir,
         "system_id": system_id.map(|it| it.to_string()),
         "bytes": BTreeMap::from_iter(measured.map(|(name, path)| (name, size(&path)))),
-        "beside": place(node, &node.data_dir),
+        "beside": place(node, &node.data_dir, &node.data_dir),
+        "places": BTreeMap::from_iter(linked.map(|(name, path)| (name, place(node, &path, &path)))),
+        "files": path_files::files(node),
+        "methods_naming_bin_dir": bin_dir.as_deref().map(|it| methods_naming(node, it)),
         "installations": Vec::from_iter(installations),
         "naming_data_dir": files_naming(node, &current.data_dir),
         "naming_bin_dir": bin_dir.filter(|it| it != "/usr/bin").map(|it| files_naming(node, &it)),
@@ -99,7 +107,7 @@ fn installation(node: &Node, major: u8, directory: &Path, data_dir: &Path) -> Va
         "extensions": extensions.find(|it| it.join("plpgsql.control").is_file()).map(|it| names(it, ".control")),
         "taken_data_dir": (data_dir != node.data_dir && !list(data_dir).is_empty()).then(|| data_dir.to_string_lossy()),
         "taken": taken_paths(node, major, data_dir),
-        "beside": place(node, data_dir),
+        "beside": place(node, data_dir, &node.data_dir),
     })
 }
 
@@ -119,15 +127,15 @@ fn taken_paths(node: &Node, major: u8, data_dir: &Path) -> Vec<String> {
     folders.chain(leftovers).map(|path| path.to_string_lossy().into_owned()).collect()
 }
 
-/// Whether a directory can be made beside this path, and on which volume.
-fn place(node: &Node, path: &Path) -> Option<Value> {
+/// Whether a directory can be made beside this path, and whether it would be on the volume of `present`.
+fn place(node: &Node, path: &Path, present: &Path) -> Option<Value> {
     let parent = path.ancestors().skip(1).find(|it| it.exists())?;
     let device = |path: &Path| fs::metadata(path).ok().map(|it| it.dev());
     let volume = rustix::fs::statvfs(parent).ok()?;
     Some(json!({
         "path": parent.to_string_lossy(),
         "is_writable": !matches!(examine(&node.account, parent, Need::Create), Usability::Unusable(..)),
-        "is_same_volume": device(parent) == device(&node.data_dir),
+        "is_same_volume": device(parent) == device(present),
         "free_bytes": volume.f_bavail.saturating_mul(volume.f_frsize),
     }))
 }
@@ -148,4 +156,15 @@ fn files_naming(node: &Node, directory: &str) -> Vec<String> {
     let files = patterns.iter().flat_map(|it| it.strip_suffix("/*").map_or_else(|| vec![PathBuf::from(it)], list));
     let naming = files.filter(|file| read_text(file).is_ok_and(|text| text.contains(directory)));
     naming.map(|file| file.to_string_lossy().into_owned()).collect()
+}
+
+/// The methods of creating replicas whose script names this directory. The plan changes only Patroni's own files.
+fn methods_naming(node: &Node, directory: &str) -> Vec<String> {
+    let naming = node.settings.values.iter().filter_map(|(route, command)| {
+        let method = route.strip_prefix("postgresql.")?.strip_suffix(".command")?;
+        let scripts = command.split_whitespace().filter(|word| word.starts_with('/'));
+        let mut texts = scripts.filter_map(|path| read_text(path).ok()).filter(|text| text.starts_with("#!"));
+        (directory != "/usr/bin" && texts.any(|text| text.contains(directory))).then(|| method.to_owned())
+    });
+    naming.collect()
 }

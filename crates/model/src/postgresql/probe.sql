@@ -549,7 +549,7 @@ SELECT jsonb_build_object(
   'install_user', pg_get_userbyid(10),
   'template', (SELECT jsonb_build_object(
       'encoding', pg_encoding_to_char(encoding), 'collate', datcollate, 'ctype', datctype, 'provider', newer -> 'datlocprovider',
-      'locale', coalesce(newer ->> 'datlocale', newer ->> 'daticulocale'))
+      'locale', coalesce(newer ->> 'datlocale', newer ->> 'daticulocale'), 'icu_rules', newer ->> 'daticurules')
     FROM pg_database d, to_jsonb(d) newer WHERE datname = 'template0'),
   'templates', (SELECT coalesce(jsonb_agg(datname), '[]') FROM pg_database
                 WHERE datistemplate AND datallowconn AND datname <> 'template0' AND datconnlimit <> -2),
@@ -604,14 +604,9 @@ found (kind, name) AS (
   UNION SELECT 'gist_inet', indexrelid::regclass::text FROM pg_index JOIN pg_opclass o ON o.oid = ANY (indclass)
   WHERE opcname IN ('gist_inet_ops', 'gist_cidr_ops') AND opcdefault
   UNION SELECT 'copying_table', srrelid::regclass::text FROM pg_subscription_rel WHERE srsubstate NOT IN ('i', 'r')
-  -- Patroni itself grants the last three to the role of pg_rewind.
-  UNION SELECT CASE WHEN proname IN ('pg_start_backup', 'pg_stop_backup') THEN 'privilege' ELSE 'system_object' END, p.oid::regprocedure::text
+  UNION SELECT 'privilege', p.oid::regprocedure::text
   FROM pg_proc p LEFT JOIN pg_init_privs i ON objoid = p.oid AND classoid = 'pg_proc'::regclass
-  WHERE p.oid < 16384 AND proacl IS DISTINCT FROM initprivs AND proname NOT IN ('pg_ls_dir', 'pg_stat_file', 'pg_read_binary_file')
-  UNION SELECT 'system_object', ev_class::regclass::text
-  FROM pg_rewrite r JOIN pg_depend d ON d.objid = r.oid AND d.classid = 'pg_rewrite'::regclass
-  WHERE ev_class >= 16384 AND d.refclassid = 'pg_class'::regclass AND d.refobjid < 16384
-    AND NOT EXISTS (SELECT FROM pg_depend e WHERE e.objid = ev_class AND e.classid = 'pg_class'::regclass AND e.deptype = 'e')
+  WHERE p.oid < 16384 AND proacl IS DISTINCT FROM initprivs AND proname IN ('pg_start_backup', 'pg_stop_backup')
   UNION SELECT 'library', probin FROM pg_proc WHERE prolang = 13 AND oid >= 16384 AND probin IS NOT NULL
   UNION SELECT 'setting', split_part(pair, '=', 1) FROM pg_proc, unnest(proconfig) pair)
 SELECT jsonb_agg(o) FROM (

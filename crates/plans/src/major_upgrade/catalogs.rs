@@ -121,7 +121,7 @@ impl UpgradeCheck<'_> {
         }
     }
 
-    fn unread_catalogs(&self) -> Option<String> {
+    pub(super) fn unread_catalogs(&self) -> Option<String> {
         let Some(probe) = self.context.cluster().probes.sql.get(self.leader) else {
             return Some(format!("PostgreSQL on {} was not read", self.leader));
         };
@@ -156,7 +156,6 @@ impl UpgradeCheck<'_> {
                     self.checks.block(Configuration, format!("{owner}{place} sets {name}, {fault}"), help);
                 }
             }
-            "system_object" => self.checks.unread(Databases, format!("only a trial shows if the new version takes these uses of its catalogs: {names}{place}")),
             "subscription" if self.old < KEEPS_LOGICAL_REPLICATION => self.checks.warn(
                 Databases,
                 format!("subscriptions lose their position and their tables: {names}"),

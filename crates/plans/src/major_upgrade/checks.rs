@@ -8,13 +8,14 @@ use patrolint_answer::claims::Claims;
 use patrolint_answer::phrase::{listed, size};
 use patrolint_evidence::snapshot::node::Node;
 use patrolint_formats::postgres_layout::bin_dirs;
+use patrolint_model::config::effective::{Section, Setting};
 use patrolint_model::postgresql::parameter::{Fit, Parameter};
 use patrolint_model::postgresql::server::{Lookup, Server};
 use patrolint_model::postgresql::treatment::newest_supported_major;
 use patrolint_model::postgresql::version::PostgresVersion;
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
-use patrolint_model::syntax::tree;
+use patrolint_model::syntax::{python, tree};
 
 use crate::rebuild::checks::{RebuildContext, texts};
 use crate::rebuild::facts::Archiver;
@@ -43,7 +44,8 @@ const PRELOADING: [&str; 4] =
 
 /// What the new server needs to take the old one's schema and logical slots. Patroni would start with initdb's limits where they
 /// are higher, and then ask for a restart.
-const NEEDED_BY_PG_UPGRADE: [&str; 8] = [
+const NEEDED_BY_PG_UPGRADE: [&str; 9] = [
+    "dynamic_library_path",
     "shared_preload_libraries",
     "wal_level",
     "max_replication_slots",
@@ -97,14 +99,14 @@ impl RebuildContext<'_> {
         for name in self.members() {
             check.check_patroni(name);
             check.check_files(name);
+            if name != leader {
+                check.check_replica_methods(name);
+            }
         }
         check.check_installations();
         check.check_space();
         check.check_archiver(&archiver);
         check.check_catalogs();
-        let setting = |name: &str| {
-            Some((name.to_owned(), self.facts.running(leader, name).filter(|it| !it.is_empty())?.to_owned()))
-        };
         let upgrade = Upgrade {
             old,
             new,
@@ -112,11 +114,17 @@ impl RebuildContext<'_> {
             bin_dirs: self.members().map(|name| (name.clone(), check.bin_dir(name))).collect(),
             install_user: check.fact("install_user").as_str().unwrap_or("postgres").to_owned(),
             initdb: check.initdb_options(),
-            parameters: NEEDED_BY_PG_UPGRADE.into_iter().filter_map(setting).collect(),
-            uses_system_objects: self.of_leader("upgrade_objects").any(|it| it["kind"] == "system_object"),
+            parameters: check.parameters_of_new_server(),
+            dropped_parameters: check.dropped_parameters(),
+            has_extensions: check.unread_catalogs().is_some() || self.of_leader("extensions").next().is_some(),
             files_to_edit: check.files_to_edit(),
             followers: self.followers(),
         };
+        if upgrade.shrinks_lock_table() {
+            let message =
+                format!("on PostgreSQL {new}, the same max_locks_per_transaction holds about half as many locks");
+            check.checks.warn(Configuration, message, "double it in the dynamic configuration before the upgrade");
+        }
         if upgrade.initdb.is_none() && self.cluster().operator().is_none() {
             let fact = "the encoding, the locale and the checksums of the cluster, which initdb needs".to_owned();
             let help = "plan with --online as a superuser, or add a capture with --thorough";
@@ -183,6 +191,44 @@ impl<'a> UpgradeCheck<'a> {
                 self.checks.block(Configuration, format!("{place} on {member} sets {name}, {fault}"), help);
             }
         }
+    }
+
+    /// The running values of what pg_upgrade needs, and what Patroni's configuration sets for the new version only.
+    fn parameters_of_new_server(&self) -> BTreeMap<String, String> {
+        let facts = &self.context.facts;
+        let running = NEEDED_BY_PG_UPGRADE.into_iter().filter_map(|name| {
+            Some((name.to_owned(), facts.running(self.leader, name).filter(|it| !it.is_empty())?.to_owned()))
+        });
+        let is_new = |name: &str| {
+            Parameter::find(name, PostgresVersion::of_major(self.old)).is_none()
+                && matches!(Server::of_version(self.request.version).lookup(name), Lookup::Found(_))
+        };
+        running.chain(self.configured_parameters(self.leader).filter(|(name, _)| is_new(name))).collect()
+    }
+
+    /// The parameters in Patroni's own file that the new version refuses.
+    fn dropped_parameters(&self) -> Vec<String> {
+        let mut dropped = BTreeSet::new();
+        for member in self.context.members() {
+            let probe = self.context.cluster().probes.sql.get(member);
+            let written =
+                probe.and_then(|probe| probe.sections.get("file_settings")?.as_object()).into_iter().flatten();
+            let written = written.map(|(name, entry)| {
+                (name.clone(), entry["setting"].as_str().filter(|value| *value != "(set)").map(str::to_owned))
+            });
+            let configured = self.configured_parameters(member).map(|(name, value)| (name, Some(value)));
+            let refused = written
+                .chain(configured)
+                .filter(|(name, value)| self.parameter_fault(name, value.as_deref()).is_some());
+            dropped.extend(refused.map(|(name, _)| name));
+        }
+        dropped.into_iter().collect()
+    }
+
+    fn configured_parameters(&self, member: &str) -> impl Iterator<Item = (String, String)> {
+        let section = self.context.facts.settings[member].at(&["postgresql", "parameters"]).and_then(Setting::section);
+        let entries = section.into_iter().flat_map(Section::iter).filter(|(_, setting)| !setting.is_null());
+        entries.filter_map(|(name, setting)| Some((python::str(name), python::str(setting.content_value()?))))
     }
 
     /// Why the new version refuses a parameter that the old one has.
@@ -384,7 +430,8 @@ impl<'a> UpgradeCheck<'a> {
         ];
         match (text("provider"), text("locale")) {
             (Some("i"), Some(locale)) => {
-                options.extend(["--locale-provider=icu".to_owned(), format!("--icu-locale={locale}")])
+                options.extend(["--locale-provider=icu".to_owned(), format!("--icu-locale={locale}")]);
+                options.extend(text("icu_rules").map(|rules| format!("--icu-rules={rules}")));
             }
             (Some("b"), Some(locale)) => {
                 options.extend(["--locale-provider=builtin".to_owned(), format!("--builtin-locale={locale}")])
@@ -406,11 +453,13 @@ impl<'a> UpgradeCheck<'a> {
         let mut files = BTreeSet::new();
         for name in self.context.members() {
             let naming = |field| texts(self.context.facts.host(name, "rebuild", field));
-            let moves = self.context.facts.layouts[name]
-                .directories
-                .as_ref()
-                .is_some_and(|it| it.upgraded(self.old, self.new) != *it);
-            files.extend(naming("naming_bin_dir").chain(naming("naming_data_dir").filter(|_| moves)));
+            let layout = &self.context.facts.layouts[name];
+            let moves = layout.moved_directories(self.old, self.new).is_some();
+            let is_edited =
+                |file: &&str| layout.files.editor.is_some() && layout.files.pgbackrest.iter().any(|it| it == file);
+            files.extend(
+                naming("naming_bin_dir").chain(naming("naming_data_dir").filter(|file| moves && !is_edited(file))),
+            );
         }
         files.into_iter().map(str::to_owned).collect()
     }

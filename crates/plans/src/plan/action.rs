@@ -134,7 +134,7 @@ pub enum Verb {
     MoveLeader,
     /// Restart a replica's Patroni with the DCS of the section in the value.
     MoveReplica,
-    /// Make sure that it can read the backup.
+    /// Make sure that it can read the backup, and choose the places for its directories.
     CheckBackup,
     /// Archive its last WAL.
     ArchiveWal,
@@ -142,28 +142,50 @@ pub enum Verb {
     LockData,
     /// Undo that.
     UnlockData,
-    /// Copy its data directory.
-    CopyData,
-    /// Replace its data by a backup.
+    /// Restore a backup on it, beside its data or over them.
     RestoreBackup,
-    /// Replay the archived WAL on it, without Patroni and without clients.
+    /// Replay the archived WAL up to the target, without Patroni and without clients, and pause there.
     Replay,
     /// Look at its restored data.
     Inspect,
-    /// Stop its restored server.
-    ShutDown,
+    /// Make sure that its restored copy can take the place of its data.
+    CheckCutover,
+    /// Make sure that its data can be set aside.
+    CheckAside,
+    /// Rename its data, its WAL and its tablespaces.
+    SetAside,
+    /// Save its data elsewhere, by hand.
+    SaveData,
+    /// Promote its restored server, and stop it.
+    Promote,
+    /// Delete what the rehearsal has left on it.
+    Discard,
     /// Run initdb and `pg_upgrade --check` on it.
     CheckUpgrade,
-    /// Load its schema into a scratch server of the new version.
-    TrySchema,
+    /// Run pg_upgrade on a copy of its schema, and start the result with its configuration.
+    RehearseUpgrade,
+    /// Start a scratch server of the new version with its configuration.
+    TryConfiguration,
     /// Run pg_upgrade on it.
     UpgradeData,
-    /// Put its upgraded data directory in place.
+    /// Put its restored or upgraded data in place.
     SwapData,
-    /// Give every member the paths of the new version.
+    /// Write the paths of the new version into its configuration.
+    EditPaths,
+    /// Undo that.
+    RevertPaths,
+    /// Make sure that its configuration has the paths of the new version.
+    CheckPaths,
+    /// Change by hand what the script does not change for the new version.
     Configure,
     /// Undo that.
     Unconfigure,
+    /// Copy its data directory. Only saved plans have this and the next two.
+    CopyData,
+    /// Stop its restored server.
+    ShutDown,
+    /// Load its schema into a scratch server of the new version.
+    TrySchema,
     /// Remove all keys of the cluster.
     ResetDcs,
     /// Tell pgBackRest of the new version.
@@ -174,7 +196,7 @@ pub enum Verb {
     BackUp,
     /// Give up its restored data.
     RevertRestore,
-    /// Delete its upgraded data directory, and put the old one back.
+    /// Put its old data directory back after an upgrade.
     RevertUpgrade,
     /// Change the operator's resource, and leave the steps to the operator.
     UseOperator,
@@ -206,6 +228,16 @@ impl Verb {
 }
 
 impl Action {
+    /// Reads a step of a saved plan.
+    pub(crate) fn of_json(step: &serde_json::Value) -> Option<Self> {
+        let text = |field: &str| step[field].as_str();
+        Some(Self {
+            verb: text("verb")?.parse().ok()?,
+            subject: text("subject")?.to_owned(),
+            value: text("value")?.to_owned(),
+        })
+    }
+
     /// Begins it; `wait` lets the cluster come to rest where an operator takes an unknown time. `None`: there is no such member or value.
     pub(crate) fn begin(&self, simulation: &mut Simulation, mut wait: impl FnMut(&mut Simulation)) -> Option<()> {
         let (subject, value) = (self.subject.as_str(), self.value.as_str());

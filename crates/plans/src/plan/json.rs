@@ -26,7 +26,8 @@ use crate::plan::report::Report;
 use crate::plan::step::{Step, Writes};
 use crate::plan::titles::{DATA_LOSS, DO, NOTE, PREPARE, RISK, THEN};
 use crate::plan::{Recorded, words};
-use crate::rebuild::{Rebuild, RebuildWork};
+use crate::rebuild::Rebuild;
+use crate::rebuild::saved::SavedSteps;
 use crate::release::changes::{ReleaseChanges, ReleaseChangesDocument};
 use crate::script::command::{Commands, DOWN, DRAIN, READY, WayBack};
 use crate::script::deployment::Deployment;
@@ -84,7 +85,9 @@ pub struct Document<'a> {
     blockers: Vec<BlockerDocument<'a>>,
     /// What the steps of a restore or a major upgrade are made of. Only --check should read it.
     #[cfg_attr(feature = "schemas", schemars(with = "Option<serde_json::Map<String, Value>>"))]
-    rebuild: Option<&'a Rebuild>,
+    rebuild: Option<Value>,
+    /// The number of its first step after the rehearsal. The script goes on there only with --cutover.
+    cutover: Option<usize>,
     /// The number of its first step that cannot be rolled back.
     point_of_no_return: Option<usize>,
     /// The steps back to the old data, before that one.
@@ -218,7 +221,11 @@ pub fn document<'a>(report: &'a Report, doubt: Option<&str>) -> Document<'a> {
         before: texts(&plan.before),
         steps,
         blockers: blockers.collect(),
-        rebuild: plan.rebuild.as_ref(),
+        rebuild: plan.rebuild.as_ref().and_then(|rebuild| match &rebuild.saved {
+            Some(saved) => Some(saved.source.clone()),
+            None => serde_json::to_value(rebuild).ok(),
+        }),
+        cutover: report.cutover(),
         point_of_no_return: report.point_of_no_return(),
         rollback: rollback.collect(),
         changes,
@@ -291,7 +298,8 @@ fn step_of_rebuild<'a>(
         Vec::from_iter(notes.map(|(_, text)| text))
     };
     let joined = |texts: Vec<String>, gap: &str| Some(texts.join(gap)).filter(|text| !text.is_empty());
-    let on_host = Some(commands.on_host(own)).filter(|lines| !lines.is_empty());
+    let on_host =
+        Some([commands.host_functions([own]), commands.on_host(own)].concat()).filter(|lines| !lines.is_empty());
     let on_host =
         on_host.map(|lines| format!("{} <<'END'\n{}", commands.host_shell(own), Commands::here_document(&lines)));
     StepDocument {
@@ -300,8 +308,8 @@ fn step_of_rebuild<'a>(
         command: on_host.or_else(|| joined(commands.reset(own), " && ")).or(usual.command),
         checks_afterwards: notes(&[THEN]),
         can_lose_commits: index.is_some()
-            && own.action.verb == Verb::Reinit
-            && matches!(rebuild.work, RebuildWork::Restore(_)),
+            && rebuild.restore().is_some()
+            && (own.action.verb == Verb::Reinit || Some(number) == report.point_of_no_return()),
         unsafe_if: joined(notes(&[RISK, DATA_LOSS]), " "),
         go_back: joined(notes(&[ROLLBACK]), " "),
         ..usual
@@ -317,17 +325,13 @@ pub fn read(bytes: &[u8]) -> Option<Recorded> {
     let document: Value = serde_json::from_slice(bytes).ok()?;
     let conditions =
         |list: &Value| list.as_array()?.iter().map(|text| text.as_str()?.parse().ok()).collect::<Option<Vec<_>>>();
-    let step = |step: &Value| {
-        let text = |field: &str| step[field].as_str();
-        let action = Action {
-            verb: text("verb")?.parse().ok()?,
-            subject: text("subject")?.to_owned(),
-            value: text("value")?.to_owned(),
-        };
-        Some((action, conditions(&step["after"])?))
-    };
+    let step = |step: &Value| Some((Action::of_json(step)?, conditions(&step["after"])?));
     let is_plan = document["schema_version"] == SCHEMA_VERSION && document["verdict"] == "go";
     let steps = document["steps"].as_array().filter(|steps| is_plan && steps.len() <= MAXIMUM_STEPS)?;
+    let mut rebuild = Option::<Rebuild>::deserialize(&document["rebuild"]).ok()?;
+    if let Some(rebuild) = &mut rebuild {
+        rebuild.saved = Some(SavedSteps::of(&document).filter(|saved| saved.rollback.len() <= MAXIMUM_STEPS)?);
+    }
     Some(Recorded {
         scope: document["cluster"].as_str()?.to_owned(),
         identity: Option::deserialize(&document["identity"]).ok()?.unwrap_or_default(),
@@ -337,6 +341,6 @@ pub fn read(bytes: &[u8]) -> Option<Recorded> {
         is_rescue: document["is_recovery"].as_bool()?,
         before: conditions(&document["before"])?,
         steps: steps.iter().map(step).collect::<Option<_>>()?,
-        rebuild: Option::deserialize(&document["rebuild"]).ok()?,
+        rebuild,
     })
 }

@@ -11,6 +11,7 @@ use patrolint_model::time::format_time;
 use crate::plan::Recorded;
 use crate::plan::action::Verb;
 use crate::plan::condition::Aspect;
+use crate::plan::titles::THEN;
 
 /// What came of a finished plan, in sentences.
 #[derive(Clone, Debug, Serialize)]
@@ -44,6 +45,9 @@ impl Outcome {
             outcome.add_differences(start, &now);
             outcome.add_archiving(cluster, start.leader != now.leader);
         }
+        let last_step = recorded.rebuild.as_ref().and_then(|rebuild| rebuild.saved.as_ref()?.forward.last());
+        let tasks = last_step.into_iter().flat_map(|step| &step.notes).filter(|(title, _)| *title == THEN);
+        outcome.left_to_do.extend(tasks.map(|(_, text)| text.clone()));
         outcome
     }
 

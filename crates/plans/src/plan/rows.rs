@@ -12,7 +12,7 @@ use crate::plan::step::{Step, Writes};
 use crate::plan::titles::{BEFORE, DATA_LOSS, DOWNTIME, PREPARE, RISK, THEN};
 use crate::plan::words;
 use crate::rebuild::Rebuild;
-use crate::rebuild::report::ON_HOST;
+use crate::rebuild::report::{AS_POSTGRES, AS_ROOT};
 use crate::script::command::{DOWN, DRAIN, READY, WayBack};
 use crate::script::deployment::Deployment;
 
@@ -109,7 +109,7 @@ pub(crate) fn of_rebuild(report: &Report, rebuild: &Rebuild, step: &Step, index:
         rows.sentences(BEFORE, false, prerequisites(&report.deployment));
         rows.commands(BEFORE, true, commands.access(&report.plan.steps));
     }
-    rows.commands(ON_HOST, false, commands.on_host(step));
+    rows.commands(if commands.needs_root(step) { AS_ROOT } else { AS_POSTGRES }, true, commands.on_host(step));
     rows.commands("Run", false, commands.of(&step.action, step));
     rows.commands("Run", false, commands.reset(step));
     rows.commands("Wait", false, commands.wait(&step.awaited));

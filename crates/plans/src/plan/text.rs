@@ -22,7 +22,8 @@ use crate::plan::rows::StepRow;
 use crate::plan::step::Step;
 use crate::plan::titles::{NOTE, RISK};
 use crate::plan::{rows, words};
-use crate::rebuild::report::ON_HOST;
+use crate::rebuild::report::{AS_POSTGRES, AS_ROOT};
+use crate::rebuild::{Rebuild, phases};
 use crate::script::deployment::Deployment;
 
 /// Where the titles begin and how wide they are, for the plan and for a step.
@@ -44,15 +45,22 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         add_fields(unknowns::check_rows(&report.coverage, detail), &mut out);
         return out;
     }
-    let is_short_form = (assessment.is_good() && !report.plan.goal.is_rescue())
-        || matches!(report.plan.goal, Goal::Restore(_) | Goal::UpgradeMajor(_));
+    let is_rebuild =
+        report.plan.rebuild.is_some() || matches!(report.plan.goal, Goal::Restore(_) | Goal::UpgradeMajor(_));
+    let is_short_form = (assessment.is_good() && !report.plan.goal.is_rescue()) || is_rebuild;
     let is_condensed = is_for_screen && detail != Detail::Full && is_short_form;
+    // The phases of a restore or a major upgrade take the place of its steps.
+    let phased = report.own_rebuild().filter(|_| assessment.is_good() && report.progress.is_none());
     let mut claims = report.claims.rows();
     claims.retain(|(standing, _)| !is_condensed || standing.tone() != Tone::Good);
+    // The headline of a GO names the claims that are not shown, and the blockers say why one is refuted.
+    claims.retain(|(standing, _)| {
+        !(is_condensed && is_rebuild && (assessment.is_good() || standing.tone() == Tone::Bad))
+    });
     let passed = report
         .claims
         .tally()
-        .filter(|_| is_condensed && assessment.is_good() && claims.is_empty())
+        .filter(|_| is_condensed && assessment.is_good() && claims.is_empty() && !is_rebuild)
         .map(|it| format!(" {it}"));
     out.verdict(assessment.cell(), &one_line(&(report.headline() + &passed.unwrap_or(reach))));
     out.claims(&claims);
@@ -61,7 +69,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         outcome(report),
         notes(report),
         findings(report, deployment, detail),
-        concerns(report),
+        concerns(report, is_condensed && assessment.is_good()),
         site_losses(report),
         unknowns::check_rows(&report.coverage, detail),
     ]
@@ -95,9 +103,12 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
     if report.plan.obstacle.is_none() {
         add_release_changes(&mut out);
     }
-    // Steps that rest on a guess must not be followed. Those of a rebuild have a word in capitals for what is missing.
-    let has_blanks = report.plan.rebuild.is_some() && report.lacks_fact();
-    if !assessment.is_undetermined() && report.claims.gaps().is_empty() || has_blanks || detail == Detail::Full {
+    if let Some(rebuild) = phased {
+        add_phases(report, rebuild, is_condensed, &mut out);
+    }
+    // Steps that rest on a guess must not be followed.
+    let is_known = !assessment.is_undetermined() && report.claims.gaps().is_empty();
+    if (is_known && !(is_condensed && phased.is_some())) || detail == Detail::Full {
         let mut steps =
             Vec::from_iter((0..report.plan.steps.len()).map(|index| rows::of(report, index, deployment, detail)));
         steps.iter_mut().for_each(|rows| rows.retain(|row| !is_condensed || !row.is_routine));
@@ -112,6 +123,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         }
         if detail == Detail::Full || !is_for_screen {
             add_rollback(report, is_for_screen, &mut out);
+            add_host_functions(report, &mut out);
         }
         if is_condensed && !steps.is_empty() {
             out.paragraph(2, 2, "-v adds the checks and rollbacks. -o plan.sh writes a script that runs them.");
@@ -142,12 +154,49 @@ fn add_fields(fields: Vec<Field>, out: &mut Document<'_>) {
     }
 }
 
+fn add_phases(report: &Report, rebuild: &Rebuild, is_condensed: bool, out: &mut Document<'_>) {
+    let acts = phases::acts(rebuild, &report.discarded_commits(rebuild).unwrap_or_default());
+    let mut numbers = 1..;
+    for act in &acts {
+        out.gap();
+        out.heading(2, &one_line(&act.heading));
+        for (phase, number) in act.phases.iter().zip(&mut numbers) {
+            out.line(Role::Field, 4, format!("{number}  "), Some(7), &*one_line(phase));
+        }
+    }
+    if is_condensed {
+        let need = match acts.as_slice() {
+            [rehearsal, _] => format!("to go past phase {}", rehearsal.phases.len()),
+            _ => "to begin".to_owned(),
+        };
+        out.gap();
+        out.paragraph(
+            2,
+            2,
+            format!("-o plan.sh writes the script, which needs --cutover {need}. -v shows the commands."),
+        );
+    }
+}
+
+fn add_host_functions(report: &Report, out: &mut Document<'_>) {
+    let steps = [report.plan.steps.clone(), report.rollback()].concat();
+    let lines = report.commands(&report.deployment).host_functions(&steps);
+    if !lines.is_empty() {
+        out.gap();
+        out.heading(2, "The functions that the commands on a host call. Paste them there first.");
+        out.gap();
+        out.titles = (2, 0);
+        out.command("", &lines.join("\n"));
+        out.titles = PLAN_TITLES;
+    }
+}
+
 fn add_rollback(report: &Report, is_for_screen: bool, out: &mut Document<'_>) {
     let Some((rebuild, last)) = report.plan.rebuild.as_ref().zip(report.point_of_no_return()) else { return };
     for (step, number) in report.rollback().iter().zip(1..) {
         out.gap();
         if number == 1 {
-            out.heading(2, &format!("Rollback, from the stop of the last member until step {last} begins"));
+            out.heading(2, &format!("Rollback, from the first change of a member's data until step {last} begins"));
             out.gap();
         }
         add_step(step, number, &report.deployment, &rows::of_rebuild(report, rebuild, step, None), is_for_screen, out);
@@ -167,7 +216,9 @@ fn add_step(
     out.titles = STEP_TITLES;
     let mut last = "";
     // A page has the lines for a host in one block, so that they can be copied together.
-    for block in rows.chunk_by(|one, next| !is_for_screen && [one.title, next.title] == [ON_HOST; 2]) {
+    for block in rows
+        .chunk_by(|one, next| !is_for_screen && one.title == next.title && [AS_POSTGRES, AS_ROOT].contains(&one.title))
+    {
         let row = &block[0];
         let title = if std::mem::replace(&mut last, row.title) == row.title { "" } else { row.title };
         if row.is_command {
@@ -288,13 +339,13 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
     fields
 }
 
-/// The blockers and the warnings of a restore or a major upgrade.
-fn concerns(report: &Report) -> Vec<Field> {
+/// The blockers and the warnings of a restore or a major upgrade. Beside a GO, a warning is only named.
+fn concerns(report: &Report, is_brief: bool) -> Vec<Field> {
     let mut fields = Vec::new();
     for (title, severity) in [("Blocker", Severity::Error), ("Warning", Severity::Warning)] {
         for (_, problem) in report.claims.problems(severity) {
             fields.push((title, format!("{}.", problem.message.trim_end_matches('.'))));
-            fields.extend(problem.help.clone().map(|help| (FIX, help)));
+            fields.extend(problem.help.clone().filter(|_| !is_brief).map(|help| (FIX, help)));
         }
     }
     fields

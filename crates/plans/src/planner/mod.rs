@@ -183,7 +183,7 @@ pub fn check_plan(
     need_identity(analysis, &recorded.lasting_identity(&progress))?;
     let is_finished = 0 < progress.total && progress.done == progress.total && progress.differences.is_empty();
     let mut report = match &recorded.rebuild {
-        Some(rebuild) => continue_rebuild(analysis, rebuild, progress)?,
+        Some(rebuild) => continue_rebuild(analysis, recorded, rebuild, progress)?,
         // That nothing runs is the aim of the plan, and not a failure.
         None if is_finished && recorded.leaves_cluster_stopped() => {
             let plan = Plan::without_steps(recorded.rest(&progress), None);

@@ -19,7 +19,7 @@ use crate::plan;
 use crate::plan::goal::Goal;
 use crate::plan::obstacle::obstacle;
 use crate::plan::step::{FindingHarm, Obstacle};
-use crate::plan::{Plan, Progress};
+use crate::plan::{Plan, Progress, Recorded};
 use crate::planner::{plan_maintenance, report_on};
 use crate::rebuild::Rebuild;
 use crate::rebuild::checks::RebuildContext;
@@ -82,12 +82,17 @@ pub(crate) fn plan_upgrade(
 /// The rest of a saved plan. Its checks cannot be repeated, because they need the cluster as it was.
 pub(crate) fn continue_rebuild(
     analysis: &Analysis,
+    recorded: &Recorded,
     rebuild: &Rebuild,
     progress: Progress,
 ) -> Result<plan::report::Report, AnalysisError> {
     let mut steps = rebuild.steps();
+    // A plan that is the rest of another one does not begin with the whole cluster running.
+    for (step, (_, after)) in steps.iter_mut().zip(&recorded.steps) {
+        step.after.clone_from(after);
+    }
     let done = if progress.differences.is_empty() { progress.done.min(steps.len()) } else { steps.len() };
-    let before = steps.drain(..done).next_back().map_or_else(|| rebuild.before(), |step| step.after);
+    let before = steps.drain(..done).next_back().map_or_else(|| recorded.before.clone(), |step| step.after);
     let goal = Goal::Continue { actions: steps.iter().map(|step| step.action.clone()).collect(), is_rescue: false };
     let plan = Plan { before, steps, rebuild: Some(rebuild.clone()), ..Plan::without_steps(goal, None) };
     let coverage = Coverage::of(analysis.snapshot(), &[]).without(Withdrawal::Failure);

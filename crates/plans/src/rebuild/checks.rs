@@ -83,7 +83,13 @@ impl RebuildContext<'_> {
             copies_from_backup: self
                 .members()
                 .any(|name| self.facts.replica_methods(name).first().is_some_and(|it| *it != "basebackup")),
+            is_strict: self
+                .cluster()
+                .global_config()
+                .is_some_and(|it| it.synchronous_mode && it.synchronous_mode_strict),
+            other_repositories: self.other_repositories(member),
             work,
+            saved: None,
         };
         self.check_members(&rebuild, checks);
         rebuild.others().for_each(|name| self.check_replica_methods(name, checks));
@@ -91,6 +97,13 @@ impl RebuildContext<'_> {
             self.check_archiving(member, checks);
         }
         rebuild
+    }
+
+    /// Without `--repo`, pgBackRest takes a backup only in the repository with the lowest number.
+    fn other_repositories(&self, member: &str) -> Vec<u64> {
+        let catalog = self.cluster().listed_backups(Some(member)).map(|listed| listed.catalog).unwrap_or_default();
+        let numbers = BTreeSet::from_iter(catalog.archives.iter().map(|archive| archive.repository));
+        numbers.into_iter().skip(1).collect()
     }
 
     /// A member of which no path is known gets those of another one.
@@ -190,7 +203,7 @@ impl RebuildContext<'_> {
     }
 
     /// The items of a section of a member's host.
-    fn of_host(&self, member: &str, section: &str) -> impl Iterator<Item = &Value> {
+    pub(crate) fn of_host(&self, member: &str, section: &str) -> impl Iterator<Item = &Value> {
         self.cluster()
             .probes
             .hosts

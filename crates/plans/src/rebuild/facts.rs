@@ -34,6 +34,48 @@ pub(crate) struct MemberLayout {
     pub bin_dir: Option<String>,
     /// The options with which psql logs in on its host.
     pub login: Vec<String>,
+    /// The program pgbackrest and the options that name its configuration there. null: those of the plan's member.
+    #[serde(default)]
+    pub pgbackrest: Option<Vec<String>>,
+    /// The files that name its paths.
+    #[serde(default)]
+    pub files: ConfigurationFiles,
+}
+
+/// The files that give a member's programs its paths, as its host shows them.
+#[derive(Clone, Debug, Default, Deserialize, Serialize)]
+#[serde(default)]
+pub(crate) struct ConfigurationFiles {
+    /// Those of Patroni. There are none if it takes a path from its environment.
+    pub patroni: Vec<String>,
+    /// Those of pgBackRest that name the data directory.
+    pub pgbackrest: Vec<String>,
+    /// The value of `bin_dir` in Patroni's files.
+    pub bin_dir: Option<String>,
+    /// Who can replace the paths. null: no script can do that safely.
+    pub editor: Option<FileEditor>,
+}
+
+/// The user who can write a member's configuration.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum FileEditor {
+    Postgres,
+    Root,
+}
+
+impl MemberLayout {
+    /// Its directories, or a word in capitals for them.
+    pub fn known_directories(&self) -> DataDirectories {
+        let unknown = || DataDirectories { data_dir: "DATA_DIR".to_owned(), config_dir: "DATA_DIR".to_owned() };
+        self.directories.clone().unwrap_or_else(unknown)
+    }
+
+    /// Its directories after an upgrade between these majors, if they change.
+    pub fn moved_directories(&self, old: u8, new: u8) -> Option<DataDirectories> {
+        let present = self.directories.as_ref()?;
+        Some(present.upgraded(old, new)).filter(|upgraded| upgraded != present)
+    }
 }
 
 /// What archives the WAL.
@@ -119,6 +161,8 @@ impl<'a> RebuildFacts<'a> {
                 .flatten()
                 .map(Into::into)
                 .collect(),
+            pgbackrest: self.pgbackrest_command(name),
+            files: ConfigurationFiles::deserialize(self.host(name, "rebuild", "files")).unwrap_or_default(),
         }
     }
 
@@ -142,33 +186,39 @@ impl<'a> RebuildFacts<'a> {
         self.settings.get(name)?.get("postgresql")?.section()?.at(route).and_then(Setting::as_str)
     }
 
-    /// `create_replica_methods` of a member, which is empty by default.
+    /// `create_replica_methods` of a member, which is empty by default. Patroni also reads the older name.
     pub fn replica_methods(&self, name: &str) -> Vec<&str> {
-        let setting = self.settings.get(name).and_then(|it| it.at(&["postgresql", "create_replica_methods"]));
+        let at = |key: &str| self.settings.get(name)?.at(&["postgresql", key]).filter(|setting| setting.is_truthy());
+        let setting = at("create_replica_methods").or_else(|| at("create_replica_method"));
         match setting.and_then(Setting::content_value) {
             Some(tree::Value::Sequence(methods)) => methods.iter().filter_map(Node::as_str).collect(),
             _ => Vec::new(),
         }
     }
 
+    fn archive_command(&self, name: &str) -> Option<&str> {
+        self.configured(name, &["parameters", "archive_command"])
+    }
+
+    /// The program and the options for its configuration in a member's `archive_command`, if that is known.
+    fn pgbackrest_command(&self, name: &str) -> Option<Vec<String>> {
+        let command = self.archive_command(name)?;
+        let program = command_words(command).find(|word| word.ends_with("/pgbackrest")).unwrap_or("pgbackrest");
+        let files = ["--config", "--config-path", "--config-include-path"];
+        let files = files.into_iter().filter_map(|name| Some(format!("{name}={}", option_value(command, name)?)));
+        Some([program.to_owned()].into_iter().chain(files).collect())
+    }
+
     /// What a member archives with. `listed` stands in for a command that is not known, or that hides its program in a script.
     pub fn archiver(&self, name: &str, listed: Option<&ListedBackups<'_>>) -> Archiver {
-        let command = self.configured(name, &["parameters", "archive_command"]).unwrap_or_default();
-        let words = Vec::from_iter(command.split_whitespace().map(|word| word.trim_matches(['"', '\''])));
-        let option = |option: &str| {
-            let joined = words.iter().find_map(|word| word.strip_prefix(option)?.strip_prefix('='));
-            let value = joined.or_else(|| words.iter().skip_while(|word| **word != option).nth(1).copied());
-            value.map(|value| value.trim_matches(['"', '\'']))
-        };
+        let command = self.archive_command(name).unwrap_or_default();
         let entries = self.cluster.probes.hosts.get(name).and_then(|host| host.sections.get("archive")?.as_array());
         let mut entries = entries.into_iter().flatten();
-        let stanza = option("--stanza").or_else(|| entries.clone().find_map(|entry| entry["stanza"].as_str()));
+        let stanza =
+            option_value(command, "--stanza").or_else(|| entries.clone().find_map(|entry| entry["stanza"].as_str()));
         if let Some(stanza) = listed.and_then(|it| it.catalog.name.as_deref()).or(stanza) {
-            let program = words.iter().find(|word| word.ends_with("/pgbackrest")).map_or("pgbackrest", |word| word);
-            let files = ["--config", "--config-path", "--config-include-path"];
-            let files = files.into_iter().filter_map(|name| Some(format!("{name}={}", option(name)?)));
             return Archiver::PgBackRest(PgBackRest {
-                command: [program.to_owned()].into_iter().chain(files).collect(),
+                command: self.pgbackrest_command(name).unwrap_or_else(|| vec!["pgbackrest".to_owned()]),
                 stanza: stanza.to_owned(),
                 has_repository_host: entries.any(|entry| entry["has_repository_host"] == true),
             });
@@ -181,4 +231,14 @@ impl<'a> RebuildFacts<'a> {
             _ => Archiver::None,
         }
     }
+}
+
+fn command_words(command: &str) -> impl Iterator<Item = &str> {
+    command.split_whitespace().map(|word| word.trim_matches(['"', '\'']))
+}
+
+fn option_value<'a>(command: &'a str, option: &str) -> Option<&'a str> {
+    let joined = command_words(command).find_map(|word| word.strip_prefix(option)?.strip_prefix('='));
+    let value = joined.or_else(|| command_words(command).skip_while(|word| *word != option).nth(1));
+    value.map(|value| value.trim_matches(['"', '\'']))
 }

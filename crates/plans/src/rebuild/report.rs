@@ -7,53 +7,70 @@ use patrolint_model::time::human_duration;
 use crate::plan::action::Verb;
 use crate::plan::report::Report;
 use crate::plan::step::Step;
-use crate::plan::titles::{DO, THEN};
-use crate::rebuild::words::Note;
-use crate::rebuild::{Rebuild, RebuildWork, commands, words};
+use crate::plan::titles::{DO, NOTE, THEN};
+use crate::rebuild::saved::Note;
+use crate::rebuild::{Rebuild, commands, words};
 use crate::restore::target::RestoreTarget;
 use crate::script::command::Commands;
 
-/// The title of the commands that run on a member's host.
-pub(crate) const ON_HOST: &str = "As postgres";
+/// The titles of the commands that run on a member's host.
+pub(crate) const AS_POSTGRES: &str = "As postgres";
+pub(crate) const AS_ROOT: &str = "As root";
 
 impl Report {
+    /// The restore or the major upgrade, unless an operator carries it out.
+    pub(crate) fn own_rebuild(&self) -> Option<&Rebuild> {
+        self.plan.rebuild.as_ref().filter(|_| self.deployment.operator.is_none())
+    }
+
     /// The steps of the rollback, while one is possible.
     pub(crate) fn rollback(&self) -> Vec<Step> {
-        let is_possible = |rebuild: &&Rebuild| {
-            self.deployment.operator.is_none()
-                && !self.plan.steps.is_empty()
-                && self.number(0) <= rebuild.point_of_no_return() + 1
-        };
-        self.plan.rebuild.as_ref().filter(is_possible).map(Rebuild::rollback).unwrap_or_default()
+        let is_possible =
+            !self.plan.steps.is_empty() && self.point_of_no_return().is_some_and(|last| self.number(0) <= last);
+        self.own_rebuild().filter(|_| is_possible).map(|rebuild| rebuild.rollback().steps).unwrap_or_default()
     }
 
     /// The number of the first step that cannot be rolled back.
     pub(crate) fn point_of_no_return(&self) -> Option<usize> {
-        self.plan.rebuild.as_ref().filter(|_| self.deployment.operator.is_none()).map(|it| it.point_of_no_return() + 1)
+        Some(self.own_rebuild()?.point_of_no_return()? + 1)
+    }
+
+    /// The number of the first step that the script runs only with `--cutover`.
+    pub(crate) fn cutover(&self) -> Option<usize> {
+        Some(self.own_rebuild()?.cutover() + 1)
     }
 
     /// The end of the headline of a go.
     pub(crate) fn cost_of_rebuild(&self, rebuild: &Rebuild) -> String {
-        let count =
-            if self.plan.steps.len() > 1 { format!(" in {} steps", self.plan.steps.len()) } else { String::new() };
-        let loss = match &rebuild.work {
-            _ if self.progress.is_some() => String::new(),
-            RebuildWork::Restore(restore) if restore.target == RestoreTarget::Latest => {
-                " Commits that are not in the archive are LOST.".to_owned()
+        let mut sentences = Vec::new();
+        match self.cutover() {
+            _ if self.progress.is_some() => {
+                let last = self.point_of_no_return().filter(|number| self.number(0) <= *number);
+                sentences.extend(last.map(|number| format!("Step {number} is the point of no return.")));
             }
-            RebuildWork::Restore(restore) => {
-                let span = restore.target.seconds().zip(self.start.time).map(|(target, now)| now as f64 - target);
-                let span = span.filter(|it| 0.0 < *it).map(|it| format!(" (the last {})", human_duration(it)));
-                format!(" All later commits are LOST{}.", span.unwrap_or_default())
+            None => sentences.extend(self.discarded_commits(rebuild)),
+            Some(1) => {
+                sentences.push("This cannot be rehearsed, so clients are down for the whole restore.".to_owned())
             }
-            RebuildWork::Upgrade(_) => String::new(),
-        };
-        let downtime = self.point_of_no_return().filter(|number| self.number(0) <= *number).map(|number| {
-            let stop = rebuild.steps().iter().rposition(|step| step.action.verb == Verb::Stop).map_or(1, |index| index + 1);
-            let since = if rebuild.is_running { format!(" from step {stop}") } else { String::new() };
-            format!(" Clients are down{since} until step {number}, which is the point of no return. How long that takes is not known.")
-        });
-        format!("{count}.{loss}{}", downtime.unwrap_or_default())
+            Some(_) => sentences.push("This has not been rehearsed yet.".to_owned()),
+        }
+        if rebuild.is_strict && self.progress.is_none() {
+            sentences.push("In strict mode, commits also wait until the first replica has been rebuilt.".to_owned());
+        }
+        sentences.iter().fold(".".to_owned(), |text, sentence| format!("{text} {sentence}"))
+    }
+
+    /// The sentence on what a restore of the whole cluster loses.
+    pub(crate) fn discarded_commits(&self, rebuild: &Rebuild) -> Option<String> {
+        let target = &rebuild.restore()?.target;
+        let span = target.seconds().zip(self.start.time).map(|(target, now)| now as f64 - target);
+        Some(match span.filter(|span| 0.0 < *span && rebuild.is_running) {
+            _ if *target == RestoreTarget::Latest => {
+                "This discards the commits that are not in the archive.".to_owned()
+            }
+            Some(span) => format!("This discards the last {} of commits.", human_duration(span)),
+            None => "This discards all later commits.".to_owned(),
+        })
     }
 
     /// What to know at a step. `index` is `None` in the rollback.
@@ -61,15 +78,23 @@ impl Report {
         if let Some(operator) = self.deployment.operator {
             return vec![(DO, words::operators_way(operator, rebuild))];
         }
-        let mut notes = words::notes(rebuild, &step.action);
+        let mut notes = match &rebuild.saved {
+            Some(saved) => saved.find(&step.action).map(|step| step.notes.clone()).unwrap_or_default(),
+            None => words::notes(rebuild, &step.action),
+        };
         let Some(index) = index else {
-            return notes.into_iter().filter(|(title, _)| *title == DO).collect();
+            // The stop in a rollback is not the one that begins the downtime.
+            notes.retain(|(title, _)| *title == DO && step.action.verb != Verb::Stop);
+            return notes;
         };
         if Some(self.number(index)) == self.point_of_no_return() {
             let text = "Not possible once this step has begun, because clients can write. Until then, run the script with --execute --rollback; -v shows those steps.";
             notes.insert(0, (ROLLBACK, text.to_owned()));
         }
-        if index + 1 == self.plan.steps.len() {
+        if rebuild.saved.is_none() && Some(self.number(index)) == self.cutover() {
+            notes.insert(0, (NOTE, "The cutover begins here. The script needs --cutover for it.".to_owned()));
+        }
+        if rebuild.saved.is_none() && index + 1 == self.plan.steps.len() {
             notes.extend(words::afterwards(rebuild).into_iter().map(|text| (THEN, text)));
         }
         notes
@@ -83,16 +108,35 @@ impl Commands<'_> {
         rebuild.map(|rebuild| commands::of(rebuild, &step.action)).unwrap_or_default()
     }
 
+    /// The shell functions that the lines of these steps call.
+    pub(crate) fn host_functions<'a>(&self, steps: impl IntoIterator<Item = &'a Step>) -> Vec<String> {
+        let lines = Vec::from_iter(steps.into_iter().flat_map(|step| self.on_host(step)));
+        self.rebuild.map(|rebuild| commands::functions(rebuild, &lines)).unwrap_or_default()
+    }
+
+    /// Whether those lines need root, and not postgres.
+    pub(crate) fn needs_root(&self, step: &Step) -> bool {
+        self.rebuild.is_some_and(|rebuild| commands::needs_root(rebuild, &step.action))
+    }
+
     /// The command that runs such lines from its standard input.
     ///
     /// They can outlive a script that is killed, so the lock makes the next run wait for them. With `-o`, a server that they start does not hold it.
     pub(crate) fn host_shell(&self, step: &Step) -> String {
-        format!("{} sudo -iu postgres flock -o .patrolint.lock sh -e", self.ssh(step))
+        let user = if self.needs_root(step) { "root" } else { "postgres" };
+        format!("{} sudo -iu {user} flock -o .patrolint.lock sh -e", self.ssh(step))
     }
 
     /// Those lines as a here-document. No program in them may read the rest of it.
     pub(crate) fn here_document(lines: &[String]) -> String {
         format!("{} </dev/null\nEND", lines.join("\n"))
+    }
+
+    /// The command that runs a program of PostgreSQL on the restored copy. The shell on the host expands the path of its socket.
+    pub(crate) fn on_copy(&self, rebuild: &Rebuild, program: &str) -> String {
+        let layout = rebuild.members.get(&rebuild.member).cloned().unwrap_or_default();
+        let ssh = self.deployment.way_in.ssh(&rebuild.member, layout.host.as_deref());
+        format!("{ssh} sudo -iu postgres {}", words::on_copy(rebuild, program))
     }
 
     /// The commands that save the dynamic configuration and remove the keys. patronictl asks for more if there is a leader, and fails.

@@ -4,7 +4,7 @@ use patrolint_answer::claims::Claims;
 use patrolint_answer::phrase::size;
 use patrolint_evidence::backups::ListedBackups;
 use patrolint_evidence::procedure_facts::last_leader;
-use patrolint_formats::backups::{Backup, SegmentName, integer};
+use patrolint_formats::backups::{Backup, Catalog, SegmentName, integer};
 use patrolint_model::claim::Claim;
 use patrolint_model::severity::Severity;
 use patrolint_model::time::human_duration;
@@ -13,13 +13,17 @@ use patrolint_model::truth::Truth;
 use crate::rebuild::checks::{RebuildContext, texts};
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::request::RestoreRequest;
-use crate::rebuild::{Rebuild, RebuildWork, Restore};
+use crate::rebuild::{Rebuild, RebuildWork, Restore, RestorePlace};
 use crate::restore::recovery::{Timelines, segment_bytes};
+use crate::restore::room::NoPlace;
 use crate::restore::target::RestoreTarget;
 use patrolint_model::claim::Claim::{Members, Programs, Repository, Space, Wal};
 
 /// The rule that reports the backups of another cluster. Accepting it allows a restore from them.
 const OTHER_CLUSTER: &str = "PTL785";
+
+/// The rule that reports a backup with wrong page checksums, which pgBackRest 2.60 restores only if it is told to.
+const DAMAGED_BACKUP: &str = "PTL783";
 
 const LIST_BACKUPS: &str = "plan on a member's host or with --ssh, or add the output of pgbackrest info --output=json \
                             or wal-g backup-list --json --detail";
@@ -35,7 +39,7 @@ struct RestoreCheck<'a> {
 }
 
 impl RebuildContext<'_> {
-    /// The plan with the fewest blockers. It overwrites a replica if it can, so that the leader's data stay as they are.
+    /// The plan with the fewest blockers. It prefers a member that can hold a copy, and then a replica.
     pub(crate) fn restore(&self, request: &RestoreRequest) -> Option<(Rebuild, Claims)> {
         let leader = request.leader.as_deref().or_else(|| last_leader(self.cluster()));
         let leader = leader.filter(|name| self.members().any(|member| member == name));
@@ -43,7 +47,8 @@ impl RebuildContext<'_> {
         let mut plans = Vec::from_iter(candidates.map(|member| self.restore_on(member, leader, request)));
         plans.sort_by_key(|(rebuild, checks)| {
             let blockers = checks.problems(Severity::Error).count();
-            (blockers, Some(rebuild.member.as_str()) == leader, checks.unread_checks().len())
+            let overwrites = !rebuild.restore().is_some_and(Restore::is_beside);
+            (blockers, overwrites, Some(rebuild.member.as_str()) == leader, checks.unread_checks().len())
         });
         let mut plans = plans.into_iter();
         let (rebuild, mut checks) = plans.next()?;
@@ -69,7 +74,8 @@ impl RebuildContext<'_> {
         let is_archiving = is_running && !is_failing && !is_off;
         let mut check = RestoreCheck { context: self, request, member, is_archiving, checks };
 
-        let listed = cluster.listed_backups(Some(member));
+        let mut listed = cluster.listed_backups(Some(member));
+        let later_major = listed.as_mut().and_then(|listed| go_back_to_earlier_version(&mut listed.catalog, request));
         let archiver = self.facts.archiver(member, listed.as_ref());
         let has_data = |name: &&str| is_running || self.facts.host(name, "rebuild", "system_id").is_string();
         let keeper = leader.filter(has_data);
@@ -79,18 +85,44 @@ impl RebuildContext<'_> {
             copies_data: keeper.is_none_or(|keeper| keeper == member),
             archives_first: matches!(archiver, Archiver::PgBackRest(_)) && keeper.is_some() && !is_failing && !is_off,
             followers: self.followers(),
+            is_of_earlier_version: later_major.is_some(),
+            patroni_roles: self.patroni_roles(member),
+            is_subscriber: probe.is_some_and(|it| it.field("subscriptions", "enabled").as_u64() > Some(0)),
             ..Restore::default()
         };
         match &listed {
             Some(listed) if listed.catalog.newest.is_none() || !listed.catalog.backups.is_empty() => {
-                check.check_list(listed, &mut restore);
+                check.check_list(listed, later_major, &mut restore);
             }
             _ => check.lack_backups(),
         }
-        check.check_cluster(is_running && !is_archiving);
+        check.choose_places(&mut restore, keeper, is_running, archiver == Archiver::WalG);
+        check.check_cluster(&restore, is_running && !is_archiving);
         let mut checks = check.checks;
         (self.rebuild(member, leader, archiver, RebuildWork::Restore(restore), &mut checks), checks)
     }
+
+    fn patroni_roles(&self, member: &str) -> Vec<String> {
+        let name_of = |role| self.facts.configured(member, &["authentication", role, "username"]);
+        ["superuser", "replication", "rewind"].into_iter().filter_map(name_of).map(str::to_owned).collect()
+    }
+}
+
+/// Replaces the catalog with that of a version before a major upgrade, if only that one has the requested backup.
+/// Returns the major version of the later one.
+fn go_back_to_earlier_version(catalog: &mut Catalog, request: &RestoreRequest) -> Option<u8> {
+    let fits = |backup: &Backup| match (&request.backup, request.target.seconds()) {
+        (Some(name), _) => *name == backup.name,
+        (None, Some(seconds)) => (backup.finished_at as f64) < seconds,
+        (None, None) => false,
+    };
+    if catalog.backups.iter().any(fits) {
+        return None;
+    }
+    let index = catalog.earlier.iter().rposition(|earlier| earlier.backups.iter().any(fits))?;
+    let major = catalog.major?;
+    *catalog = catalog.earlier.swap_remove(index);
+    Some(major)
 }
 
 impl RestoreCheck<'_> {
@@ -103,8 +135,42 @@ impl RestoreCheck<'_> {
         claims.iter().for_each(|claim| self.checks.unread(*claim, "no backup is chosen"));
     }
 
-    fn check_cluster(&mut self, has_stopped_archiving: bool) {
+    /// `keeper` is the former leader, if it has the present data.
+    fn choose_places(&mut self, restore: &mut Restore, keeper: Option<&str>, is_running: bool, is_walg: bool) {
+        let (context, member) = (self.context, self.member);
+        let no_copy = context.lacks_place_for_copy(member, restore.bytes, is_walg);
+        restore.place = match no_copy {
+            _ if !is_running => RestorePlace::ClusterIsDown,
+            None => RestorePlace::Beside,
+            Some(NoPlace { reason, help }) => {
+                self.checks.warn(Space, format!("there is no place for a copy, because {reason}"), help);
+                RestorePlace::NoPlaceForCopy
+            }
+        };
+        let has_data = context.volumes(member).is_some_and(|all| all.values().any(|(used, _)| 0.0 < *used));
+        let must_set_aside = restore.copies_data && !restore.is_beside() && has_data;
+        if must_set_aside
+            && let Some(NoPlace { reason, help }) = context.lacks_place_for_old_data(member, restore.bytes)
+        {
+            let message = format!(
+                "{member} may have the only copy of the present data, and cannot set them aside, because {reason}"
+            );
+            self.checks.block(
+                Space,
+                message,
+                format!("restore on a replica, and name the last leader with --leader; or {help}"),
+            );
+        }
+        restore.leader_has_room =
+            keeper.is_some_and(|name| context.lacks_place_for_old_data(name, restore.bytes).is_none());
+    }
+
+    fn check_cluster(&mut self, restore: &Restore, has_stopped_archiving: bool) {
         let cluster = self.context.cluster();
+        if restore.is_subscriber {
+            let message = "the cluster is a subscriber. After a cutover, it misses for good the changes that it has received since the target".to_owned();
+            self.checks.warn(Claim::Backup, message, "copy the subscribed tables again afterwards");
+        }
         let is_paused = cluster.global_config().is_some_and(|config| config.paused);
         if is_paused && self.context.members().any(|name| self.context.is_running(name)) {
             let message = "the cluster is paused, so PostgreSQL would keep running when Patroni stops".to_owned();
@@ -128,20 +194,34 @@ impl RestoreCheck<'_> {
         }
     }
 
-    fn check_list(&mut self, listed: &ListedBackups<'_>, restore: &mut Restore) {
+    /// `later_major` is the version of the stanza, if the list is that of an earlier one.
+    fn check_list(&mut self, listed: &ListedBackups<'_>, later_major: Option<u8>, restore: &mut Restore) {
         let cluster = self.context.cluster();
-        self.check_repository(listed);
-        restore.major = listed.catalog.major;
-        self.check_programs(listed.catalog.major);
-        let timelines = Timelines::of(&listed.catalog, &cluster.timeline_history(), cluster.leader_timeline());
+        let installed = self.context.facts.host(self.member, "binaries", "version")["major"].as_u64();
+        restore.major = listed.catalog.major.or_else(|| installed?.try_into().ok());
+        if restore.major.is_none() {
+            let fact = "the version of PostgreSQL in the backup".to_owned();
+            self.checks.lack(Programs, fact, "use --ssh, or add the output of wal-g backup-list --json --detail");
+        }
+        self.check_programs(listed.catalog.major, later_major);
+        // pg_upgrade makes a new system identifier, and begins the timelines again.
+        let timelines = if later_major.is_some() {
+            self.is_archiving = false;
+            Timelines::of(&listed.catalog, &[], None)
+        } else {
+            self.check_repository(listed);
+            Timelines::of(&listed.catalog, &cluster.timeline_history(), cluster.leader_timeline())
+        };
         let timeline = self.choose_timeline(&timelines);
         let Some(backup) = self.choose_backup(listed, &timelines, timeline) else {
             return self.leave_open(&[Wal, Space]);
         };
         (restore.backup, restore.repository) = (backup.name.clone(), backup.repository);
         restore.timeline = Some(timeline).filter(|it| Some(*it) != backup.timeline);
+        (restore.last_timeline, restore.bytes) = (Some(timeline), backup.bytes);
+        restore.accepts_damage = backup.has_errors;
         self.check_wal(listed, &timelines, backup, timeline);
-        self.check_space(backup, restore.copies_data);
+        self.check_space(backup);
     }
 
     fn check_repository(&mut self, ListedBackups { catalog, source, .. }: &ListedBackups<'_>) {
@@ -240,7 +320,13 @@ impl RestoreCheck<'_> {
         }
         if backup.has_errors {
             let message = format!("the backup {} has pages that failed their checksums", backup.name);
-            self.checks.warn(claim, message, "check the restored data with pg_amcheck");
+            if self.context.accepted.iter().any(|code| code == DAMAGED_BACKUP) {
+                self.checks.warn(claim, message, "check the restored data with pg_amcheck");
+            } else {
+                let help =
+                    format!("choose another one with --backup, or pass --accept {DAMAGED_BACKUP} to restore it anyway");
+                self.checks.block(claim, message, help);
+            }
         }
         Some(backup)
     }
@@ -314,15 +400,18 @@ impl RestoreCheck<'_> {
         }
     }
 
-    fn check_programs(&mut self, major: Option<u8>) {
+    fn check_programs(&mut self, major: Option<u8>, later_major: Option<u8>) {
         for name in self.context.members() {
-            match (self.context.facts.host(name, "binaries", "version")["major"].as_u64(), major) {
+            let installed = self.context.facts.host(name, "binaries", "version")["major"].as_u64();
+            match (installed.or(later_major.map(u64::from)), major) {
                 (None, _) => self.checks.unread_host(Programs, name),
                 (_, None) => self.checks.unread(Programs, "the list does not show the version of PostgreSQL"),
                 (Some(own), Some(major)) if own != u64::from(major) => self.checks.block(
                     Programs,
                     format!("the backup is of PostgreSQL {major}, but {name} has the programs of {own}"),
-                    format!("install PostgreSQL {major} on {name}, and set postgresql.bin_dir"),
+                    format!(
+                        "stop the cluster, set postgresql.bin_dir on {name} to PostgreSQL {major}, and plan with --ssh"
+                    ),
                 ),
                 _ => {}
             }
@@ -330,7 +419,7 @@ impl RestoreCheck<'_> {
     }
 
     /// Every member gets the restored data in place of its own.
-    fn check_space(&mut self, backup: &Backup, copies_data: bool) {
+    fn check_space(&mut self, backup: &Backup) {
         let Some(needed) = backup.bytes.map(|bytes| bytes as f64) else {
             return self.checks.unread(Space, "the list does not show the size of the backup");
         };
@@ -344,19 +433,6 @@ impl RestoreCheck<'_> {
                 let message =
                     format!("the backup has {}, but {name} has space for only {}", size(needed), size(used + free));
                 self.checks.block(Space, message, format!("enlarge the data volume of {name}"));
-            }
-            let beside = self.context.facts.host(name, "rebuild", "beside");
-            let has_room = beside["is_writable"] == true && beside["free_bytes"].as_f64() >= Some(used);
-            if copies_data && name == self.member && 0.0 < used && !has_room {
-                let message = format!(
-                    "{name} may have the only copy of the present data, and cannot write a copy of {} beside them",
-                    size(used)
-                );
-                self.checks.block(
-                    Space,
-                    message,
-                    "restore on a replica, and name the last leader with --leader; or make room for the copy",
-                );
             }
         }
     }

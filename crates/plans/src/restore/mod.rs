@@ -2,4 +2,5 @@
 
 mod checks;
 pub mod recovery;
+mod room;
 pub mod target;

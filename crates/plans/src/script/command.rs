@@ -185,6 +185,8 @@ impl<'a> Commands<'a> {
         let mut commands = Vec::from_iter(logins.iter().map(|ssh| format!("{ssh} sudo -l systemctl")));
         if self.rebuild.is_some() {
             commands.extend(logins.iter().map(|ssh| format!("{ssh} sudo -iu postgres flock --version")));
+            let as_root = steps.iter().filter(|step| self.needs_root(step));
+            commands.extend(as_root.map(|step| format!("{} sudo -iu root flock --version", self.ssh(step))));
         }
         commands
     }

@@ -5,6 +5,7 @@
 pub(crate) mod command;
 pub mod deployment;
 pub mod file;
+mod rehearsal;
 mod step;
 pub mod way_in;
 
@@ -16,11 +17,12 @@ use patrolint_model::source_map::one_line;
 use patrolint_model::syntax::shell::quoted;
 
 use crate::plan::action::Verb;
-use crate::plan::condition::{Aspect, Condition};
 use crate::plan::report::Report;
 use crate::plan::rows;
 use crate::plan::step::Step;
+use crate::plan::titles::THEN;
 use crate::plan::words::restore_target;
+use crate::rebuild::steps::Rollback;
 use crate::rebuild::{Rebuild, RebuildWork};
 use crate::restore::target::RestoreTarget;
 use crate::script::command::Commands;
@@ -46,6 +48,7 @@ pub fn text(report: &Report, comments: &str) -> String {
     script.add(HEAD.trim_end());
     script.add_variables();
     script.add_look();
+    script.add_host_functions();
     script.add_way_in();
     script.add_rollback();
     script.add_steps();
@@ -77,6 +80,13 @@ impl ScriptWriter<'_> {
         if let Some(number) = report.point_of_no_return() {
             self.add(format!("way_back={number}"));
         }
+        if let Some(number) = report.cutover() {
+            self.add(format!("cutover_step={number}"));
+        }
+        // The schema and the configuration can have changed since the rehearsal of an upgrade.
+        if report.own_rebuild().is_some_and(|rebuild| rebuild.restore().is_none()) && report.progress.is_none() {
+            self.add("repeats_rehearsal=yes");
+        }
         if let Some(index) = report.plan.steps.iter().position(Step::stops_cluster) {
             self.add(format!("downtime_step={}", report.number(index)));
         }
@@ -107,6 +117,17 @@ impl ScriptWriter<'_> {
         ));
     }
 
+    /// The function that gives a member's host the functions that the steps call there.
+    fn add_host_functions(&mut self) {
+        let report = self.report;
+        if report.own_rebuild().is_none() {
+            return;
+        }
+        let lines = self.commands.host_functions(report.plan.steps.iter().chain(&report.rollback()));
+        self.add("# with_functions COMMAND...: puts the functions for a member's host before the standard input.\nwith_functions() {");
+        self.add(format!("    {{ cat <<'END' && cat; }} | \"$@\"\n{}\nEND\n}}\n", lines.join("\n")));
+    }
+
     fn add_way_in(&mut self) {
         let way_in = &self.report.deployment.way_in;
         self.add("open_progress");
@@ -127,9 +148,8 @@ impl ScriptWriter<'_> {
 
     fn add_rollback(&mut self) {
         let report = self.report;
-        let steps = report.rollback();
         self.add("\nif [ -n \"$rollback\" ]; then");
-        let Some(rebuild) = report.plan.rebuild.as_ref().filter(|_| !steps.is_empty()) else {
+        let Some(rebuild) = report.plan.rebuild.as_ref().filter(|_| !report.rollback().is_empty()) else {
             return self.add("    refuse 'This plan has no script for a rollback. Its steps say how to go back.'\nfi");
         };
         self.add("    if [ \"${reached:-0}\" -gt \"$way_back\" ]; then");
@@ -137,18 +157,21 @@ impl ScriptWriter<'_> {
 
         // The rest of a saved plan does not know of the steps before it.
         if report.progress.is_none() {
-            self.add("\n# If no data have changed yet, the members only have to start again.");
-            let is_early =
-                format!("[ -n \"$reached\" ] && [ \"$reached\" -lt {} ]", rebuild.first_change_of_data() + 1);
-            self.add(format!("if [ -n \"$rollback\" ] && {is_early}; then"));
-            self.add_way_back(rebuild, &rebuild.restart(), rebuild.before_restart());
+            self.add("\n# If no member has stopped, or no data have changed, there is less to undo.");
+            for (index, rollback) in rebuild.early_rollbacks() {
+                self.add(format!(
+                    "if [ -n \"$rollback\" ] && [ -n \"$reached\" ] && [ \"$reached\" -lt {} ]; then",
+                    index + 1
+                ));
+                self.add_way_back(rebuild, rollback);
+            }
         }
         self.add("\nif [ -n \"$rollback\" ]; then");
-        self.add_way_back(rebuild, &steps, vec![Aspect::Leader.is("", "none")]);
+        self.add_way_back(rebuild, rebuild.rollback());
     }
 
     /// The steps of a rollback, and the end of the `if` around them.
-    fn add_way_back(&mut self, rebuild: &Rebuild, steps: &[Step], mut before: Vec<Condition>) {
+    fn add_way_back(&mut self, rebuild: &Rebuild, Rollback { mut before, steps }: Rollback) {
         self.add(format!("choose_first_step 1 {}", steps.len()));
         for (step, number) in steps.iter().zip(1..) {
             let rows = rows::of_rebuild(self.report, rebuild, step, None);
@@ -163,16 +186,20 @@ impl ScriptWriter<'_> {
         let report = self.report;
         let steps = &report.plan.steps;
         self.add(format!("\nchoose_first_step {} {}", report.number(0), report.number(steps.len() - 1)));
+        self.add("check_cutover_option");
         for command in self.commands.access(steps) {
             self.add(format!("reach {command}"));
         }
         let lost_commits = self.lost_commits();
         if let Some(words) = &lost_commits {
             self.add(format!("\n{STATE_LOSS}() {{\n    state_age\n    printf '%s\\n' {words}\n}}"));
-            self.add(format!("[ \"$from\" -gt \"$way_back\" ] || {STATE_LOSS}"));
+            self.add(format!("[ -z \"$cutover\" ] || [ \"$from\" -gt \"$way_back\" ] || {STATE_LOSS}"));
         }
         let mut before = report.plan.before.clone();
         for (index, step) in steps.iter().enumerate() {
+            if let Some(rebuild) = report.own_rebuild().filter(|_| Some(report.number(index)) == report.cutover()) {
+                self.lines.extend(rehearsal::end(&self.commands, rebuild));
+            }
             let rows = rows::of(report, index, &report.deployment, Detail::Full);
             // The user confirms the restored data in that step, and can still go back.
             let loss = (lost_commits.is_some() && step.action.verb == Verb::Inspect).then_some(STATE_LOSS);
@@ -185,6 +212,12 @@ impl ScriptWriter<'_> {
             self.add(format!("\n[ -z \"$execute\" ] || patrolint status {} || true", self.commands.live()));
         }
         self.add("\nfinish");
+        if let Some((rebuild, last)) = report.own_rebuild().zip(steps.last()) {
+            let notes = report.notes_of_rebuild(rebuild, last, Some(steps.len() - 1));
+            for (_, task) in notes.iter().filter(|(title, _)| *title == THEN) {
+                self.add(format!("[ -z \"$execute\" ] || printf 'Left to do: %s\\n' {}", quoted(task)));
+            }
+        }
     }
 
     /// What a restore discards, as one word of the shell. The loss grows for as long as the cluster runs, so the script measures it.

@@ -2,7 +2,8 @@
 #   sh THIS_FILE                          lists the steps (dry run)
 #   sh THIS_FILE --execute                runs them, or goes on where the last run ended
 #   sh THIS_FILE --execute --from STEP    runs them from this step on
-#   sh THIS_FILE [--execute] --rollback   lists or runs the rollback of a restore or a major upgrade
+#   sh THIS_FILE --execute --cutover      goes past the rehearsal of a restore or a major upgrade, and stops the cluster
+#   sh THIS_FILE [--execute] --rollback   lists or runs the rollback of such a plan, or discards its rehearsal
 #
 # It refuses another cluster, and stops if the cluster differs from the plan. It records its progress in THIS_FILE.progress.
 #
@@ -12,25 +13,29 @@
 # PLAN_HOOK      program that replaces ssh and the manual steps; called as PLAN_HOOK VERB SUBJECT VALUE
 set -eu
 
-execute='' rollback='' from='' origin=$PWD
+execute='' cutover='' rollback='' from='' origin=$PWD
 while [ $# -gt 0 ]; do
     case $1 in
         --execute) execute=yes ;;
+        --cutover) cutover=yes ;;
         --rollback) rollback=yes ;;
         --from) from=${2:?--from needs a step number} && shift ;;
-        *) echo "usage: $0 [--execute] [--rollback] [--from STEP]" >&2 && exit 2 ;;
+        *) echo "usage: $0 [--execute] [--cutover | --rollback] [--from STEP]" >&2 && exit 2 ;;
     esac
     shift
 done
+[ -z "$cutover" ] || [ -z "$rollback" ] || { echo '--cutover and --rollback exclude each other.' >&2 && exit 2; }
 
 # The plan below sets these.
-checksum='' planned_at='' way_back='' downtime_step=''
+checksum='' planned_at='' way_back='' downtime_step='' cutover_step='' repeats_rehearsal=''
 # The step that runs, and the commands that let the clients go on that it holds.
 step=0 undo=''
 # The option --from, until a record has taken its place.
 unrecorded=${from:+ --from $from}
 # The last record of an earlier run; the furthest step that has begun; and when the downtime began.
 last_list='' last_step='' last_state='' reached='' down_since=''
+# When the command of a step began, and how long those of the rehearsal have taken.
+started_at=0 rehearsal_seconds=0
 list=steps
 [ -z "$rollback" ] || list=rollback
 
@@ -41,8 +46,10 @@ refuse() {
 
 stop() {
     printf 'STOPPED at step %s: %s. No later step was run.\n' "$step" "$1" >&2
-    printf 'Check the cluster with patrolint status. To go on, run: sh %s --execute%s\n' "$0" "${rollback:+ --rollback}$unrecorded" >&2
-    if [ -n "$way_back" ] && [ -z "$rollback" ] && [ "${reached:-$way_back}" -lt "$way_back" ]; then
+    printf 'Check the cluster with patrolint status. To go on, run: sh %s --execute%s\n' "$0" "${cutover:+ --cutover}${rollback:+ --rollback}$unrecorded" >&2
+    if [ -n "$cutover_step" ] && [ -z "$rollback" ] && [ "${reached:-$cutover_step}" -lt "$cutover_step" ]; then
+        printf 'No member has stopped. To delete what the rehearsal has left, run: sh %s --execute --rollback\n' "$0" >&2
+    elif [ -n "$way_back" ] && [ -z "$rollback" ] && [ "${reached:-$way_back}" -lt "$way_back" ]; then
         printf 'To go back to the old data, run: sh %s --execute --rollback\n' "$0" >&2
     fi
     exit 1
@@ -87,6 +94,9 @@ remember() {
     if [ "$1" = steps ]; then
         [ "${reached:-0}" -ge "$2" ] || reached=$2
         [ "$2:$3" != "$downtime_step:ended" ] || down_since=$4
+        [ "$2:$3" != 1:started ] || rehearsal_seconds=0
+        [ "$3" != started ] || started_at=$4
+        [ "$3" != returned ] || rehearsal_seconds=$((rehearsal_seconds + $4 - started_at))
     elif [ "$3" = finished ]; then
         reached='' down_since=''
     fi
@@ -123,8 +133,31 @@ choose_first_step() {
         *:ended) from=$((last_step + 1)) ;;
         *) from=$last_step interrupted=$last_state ;;
     esac
+    if [ -n "$cutover" ] && [ -n "$repeats_rehearsal" ] && [ -z "$rollback" ] && [ "$reached" -lt "$cutover_step" ]; then
+        from=$1 interrupted=''
+        return
+    fi
     step=$last_step
     echo "An earlier run has come to step $last_step of $2. This one goes on there."
+}
+
+# check_cutover_option: only --cutover leads to a step that stops the cluster.
+check_cutover_option() {
+    if [ -z "$cutover_step" ]; then
+        [ -z "$cutover" ] || refuse 'This plan has no cutover. Leave out --cutover.'
+    elif [ -n "$execute" ] && [ -z "$cutover" ]; then
+        [ "$cutover_step" -gt 1 ] || refuse 'This plan has no rehearsal. To stop the cluster and replace its data, add --cutover.'
+        if [ "$from" -gt "$cutover_step" ] || [ "$from:$unrecorded" = "$cutover_step: --from $from" ] || [ "${reached:-0}" -ge "$cutover_step" ]; then
+            refuse "The cutover begins with step $cutover_step. To go on with it, add --cutover."
+        fi
+    fi
+}
+
+# rehearsal_ends: whether the script stops before the cutover.
+rehearsal_ends() {
+    [ -n "$execute" ] || echo '-- The next steps need --cutover.'
+    [ -n "$execute" ] && [ -z "$cutover" ] || return
+    echo "The rehearsal has worked, and took $(duration 0 "$rehearsal_seconds"). No member has stopped."
 }
 
 # begin NUMBER TITLE: whether the step is to be carried out.
@@ -204,7 +237,7 @@ manually() {
 
 # reach COMMAND...: tries ssh and sudo before the first step. A later run may have to start a host that is down.
 reach() {
-    [ -z "$execute" ] || [ -n "${PLAN_HOOK:-}$interrupted" ] || [ "$from" -gt 1 ] || "$@" >/dev/null || stop "the test of ssh and sudo failed ($*)"
+    [ -z "$execute" ] || [ -n "${PLAN_HOOK:-}$interrupted" ] || [ "$from" -gt "${cutover_step:-1}" ] || "$@" >/dev/null || stop "the test of ssh and sudo failed ($*)"
 }
 
 # prepare COMMAND...: shortens the step, which is safe without it. A hook replaces ssh, so it is left out then.

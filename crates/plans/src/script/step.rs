@@ -113,7 +113,8 @@ impl StepWriter<'_> {
         let hook = format!("on_host {} {} {}", verb.name(), quoted(subject), quoted(value));
         let on_host = commands.on_host(step);
         if !on_host.is_empty() {
-            let run = or_stop(&format!("{hook} {} <<'END'", commands.host_shell(step)), "a command failed");
+            let run =
+                or_stop(&format!("{hook} with_functions {} <<'END'", commands.host_shell(step)), "a command failed");
             let notice =
                 quoted(&format!("If the commands of the earlier run still work on {subject}, this waits for them."));
             return vec![
