@@ -3,6 +3,7 @@
 import time
 
 from harness import isolation, programs
+from harness.cluster import assign
 from harness.lab import environment
 from harness.runner import expect, install
 from harness.servers import binary
@@ -32,6 +33,9 @@ def prepare_namespaces(scratch):
 
 class Site(Stage):
     """The operator works on `desk`, which is no member. A site `beside` another one shares its network and its ssh keys."""
+
+    # The user that the desk logs in as, and the `--remote-command` for `init` if the default does not do.
+    login, remote_command = "postgres", None
 
     def __init__(self, major, beside=None):
         super().__init__((PATRONI, major), 3, beside and beside.network)
@@ -72,16 +76,29 @@ class Site(Stage):
         self.boot()
         self.primary.must(f"{PGBACKREST} stanza-create")
 
+    def directories(self, member, major):
+        """The data directory for this major version, and the configuration directory if there is one."""
+        data = member.disk / str(major) / "data" if self.is_versioned else member.disk / "data"
+        return data, member.etc / "postgresql" / str(major) / "main" if self.has_config_dir else None
+
+    def follow(self, major):
+        """Makes the lab expect the paths of this major version, after a script has changed the members' files. It writes no file."""
+        for member in self.members:
+            member.data, config_dir = self.directories(member, major)
+            paths = {"bin_dir": member.bin_dir(major), "data_dir": member.data, "config_dir": config_dir}
+            assign(member.config, {f"postgresql.{key}": str(path) for key, path in paths.items() if path})
+
     def use(self, major):
         """Writes the paths of this major version into the files of Patroni and pgBackRest on every member."""
+        self.follow(major)
         for member in self.members:
-            member.data = member.disk / str(major) / "data" if self.is_versioned else member.disk / "data"
-            member.set({"postgresql.bin_dir": str(member.bin_dir(major)), "postgresql.data_dir": str(member.data)})
-            if self.has_config_dir:
-                member.set({"postgresql.config_dir": str(member.etc / "postgresql" / str(major) / "main")})
-            member.archiver = services.configure_pgbackrest(member, self.repository)
-            # The backups that a plan takes must not expire the first one.
-            member.archiver.write_text(member.archiver.read_text().replace("retention-full=2", "retention-full=9"))
+            member.set({})
+            self.configure_pgbackrest(member)
+
+    def configure_pgbackrest(self, member):
+        member.archiver = services.configure_pgbackrest(member, self.repository)
+        # The backups that a plan takes must not expire the first one.
+        member.archiver.write_text(member.archiver.read_text().replace("retention-full=2", "retention-full=9"))
 
     def spread_out(self):
         """Gives each member a configuration directory as Debian has it, a WAL directory of its own, and a tablespace."""

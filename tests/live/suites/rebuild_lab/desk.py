@@ -44,10 +44,13 @@ class Desk:
 
     def init(self, plain_ssh):
         """Without `plain_ssh`, only `SSH_COMMAND` reaches the members."""
-        services.write(self.ssh_folder / ("config" if plain_ssh else "demo.conf"), SSH)
+        services.write(self.ssh_folder / ("config" if plain_ssh else "demo.conf"), f"User {self.site.login}\n{SSH}")
         login = self.site.run_on(self, "ssh", "-n", self.site.primary.address, "true")
         expect((login.code == 0) == plain_ssh, f"the exit code of a plain ssh is {login.code}: {login.text}")
-        outcome = self.patrolint("init", "-c", CONFIGURATION, *(() if plain_ssh else ("--ssh", "--ssh-command", SSH_COMMAND)))
+        options = () if plain_ssh else ("--ssh-command", SSH_COMMAND)
+        if self.site.remote_command:
+            options += "--remote-command", self.site.remote_command
+        outcome = self.patrolint("init", "-c", CONFIGURATION, *(("--ssh", *options) if options else ()))
         expect(outcome.code == 0, "init has not reached everything")
 
     def entry(self, user="postgres"):

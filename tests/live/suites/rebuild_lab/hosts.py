@@ -23,7 +23,7 @@ SUDO = """case $1 in
     -n) shift && exec sudo "$@" ;;
     *) exec "$@" ;;
 esac"""
-SYSTEMCTL = """daemon() {{ exec start-stop-daemon --quiet --pidfile {pid} "$@"; }}
+SYSTEMCTL = """daemon() {{ exec {daemon} --quiet --pidfile {pid} "$@"; }}
 case $* in
     'start patroni') daemon --start --oknodo --background --make-pidfile --output {log} --startas {patroni} -- /etc/patroni/patroni.yml ;;
     'stop patroni') daemon --stop --oknodo --retry TERM/90 --remove-pidfile ;;
@@ -48,17 +48,23 @@ class Host(Member):
 
     def __init__(self, cluster, name, host):
         super().__init__(cluster, name, host)
+        self.set_up()
+        cluster.servers.ends.callback(self.kill)
+
+    def set_up(self):
+        """Makes the host's folders, programs and files."""
+        cluster, name = self.cluster, self.name
         self.home, self.opt = self.make(cluster.folder / f"{name}-home"), self.make(cluster.folder / f"{name}-opt")
         self.pid_file, self.bin = self.sockets / "patroni.pid", self.make(self.etc / "bin")
         self.script("bin/sudo", SUDO)
         patroni = cluster.environment / "bin" / "patroni"
-        self.script("bin/systemctl", SYSTEMCTL.format(pid=self.pid_file, log=self.patroni_log.path, patroni=patroni))
+        systemctl = SYSTEMCTL.format(daemon="start-stop-daemon", pid=self.pid_file, log=self.patroni_log.path, patroni=patroni)
+        self.script("bin/systemctl", systemctl)
         (self.bin / "patrolint").symlink_to(binary())
         (self.bin / "pgbackrest").symlink_to(pgbackrest())
         services.write(self.home / ".pgpass", f"*:*:*:postgres:{SECRET}\n")
         services.write(self.file, self.file.read_text())
         services.give_own_etc(self)
-        cluster.servers.ends.callback(self.kill)
 
     def shell_variables(self):
         """As on Debian, psql is on the PATH, and pg_ctl is not."""
@@ -113,30 +119,41 @@ class Host(Member):
             return bool(pathlib.Path(f"/proc/{int(self.pid_file.read_text())}/cmdline").read_bytes())
         return False
 
+    def server(self, major):
+        """Where the lab finds the host's program postgres."""
+        return self.bin_dir(major) / "postgres"
+
     def runs_version(self, major):
         """Whether any server of this major version runs on the host, also one that Patroni does not know."""
-        server = self.bin_dir(major) / "postgres"
+        server = self.server(major)
         for pid in self.host.pids():
             with contextlib.suppress(OSError):
                 if server.samefile(f"/proc/{pid}/exe"):
                     return True
         return False
 
+    def systemctl(self, verb):
+        self.must(f"systemctl {verb} patroni")
+
     def start(self):
-        self.must("systemctl start patroni")
+        self.systemctl("start")
 
     def stop(self):
-        self.must("systemctl stop patroni")
+        self.systemctl("stop")
 
     def reload(self, changes=None):
         self.set(changes or {})
         done = self.says_again(r"Reloading PostgreSQL configuration|No local configuration items changed|No PostgreSQL configuration")
-        self.must("systemctl reload patroni")
+        self.systemctl("reload")
         self.cluster.wait(done)
+
+    def survivors(self):
+        """The processes that keep the host up."""
+        return {self.sshd.pid}
 
     def crash(self):
         """Kills everything but sshd."""
-        pids = set(self.host.pids()) - {self.sshd.pid}
+        pids = set(self.host.pids()) - self.survivors()
         for number in (signal.SIGSTOP, signal.SIGKILL):
             for pid in pids:
                 with contextlib.suppress(ProcessLookupError):
@@ -144,8 +161,8 @@ class Host(Member):
 
 
 def make_keys(cluster):
-    """The folder with the key that all hosts have, and the operator's key."""
+    """The folder with the key that all hosts have, the operator's key, and pgBackRest's key."""
     keys = Member.make(cluster.folder / "ssh")
-    for name in ("host", "client"):
+    for name in ("host", "client", "backup"):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", keys / name], check=True, **owner())
     return keys

@@ -22,6 +22,13 @@ class Moment(typing.NamedTuple):
     rows: frozenset
 
 
+class Error(typing.NamedTuple):
+    """A connection or a write that failed. The time is that of `time.monotonic()`."""
+
+    time: float
+    message: str
+
+
 class Ledger(threading.Thread):
     """`acknowledged` has the timeline of each row whose commit was acknowledged. The client waits while somebody holds `turn`."""
 
@@ -29,6 +36,7 @@ class Ledger(threading.Thread):
         super().__init__(daemon=True)
         self.site, self.acknowledged, self.turn, self.ended = site, {}, threading.RLock(), threading.Event()
         self.numbers, self.points = itertools.count(1), itertools.count(1)
+        self.commit_times, self.errors = [], []
         site.execute(site.primary, TABLE)
         site.servers.ends.callback(self.ended.set)
         self.start()
@@ -40,17 +48,33 @@ class Ledger(threading.Thread):
         hosts = ",".join(member.address for member in self.site.members)
         dsn = f"host={hosts} user=postgres password={SECRET} target_session_attrs=read-write connect_timeout=2 tcp_user_timeout=5000"
         while not self.ended.wait(0.2):
-            with contextlib.suppress(psycopg2.Error), contextlib.closing(psycopg2.connect(dsn)) as connection:
-                connection.autocommit = True
-                cursor = connection.cursor()
-                while not self.ended.wait(0.05):
-                    with self.turn:
-                        number = next(self.numbers)
-                        cursor.execute(f"INSERT INTO ledger VALUES ({number}, {TIMELINE}) RETURNING timeline")
-                        # PostgreSQL warns if it gives up waiting for the synchronous standby.
-                        if not connection.notices:
-                            self.acknowledged[number] = cursor.fetchone()[0]
-                        connection.notices.clear()
+            try:
+                with contextlib.closing(psycopg2.connect(dsn)) as connection:
+                    self.write(connection)
+            except psycopg2.Error as error:
+                self.errors.append(Error(time.monotonic(), str(error).strip()))
+
+    def write(self, connection):
+        connection.autocommit = True
+        cursor = connection.cursor()
+        while not self.ended.wait(0.05):
+            with self.turn:
+                number = next(self.numbers)
+                cursor.execute(f"INSERT INTO ledger VALUES ({number}, {TIMELINE}) RETURNING timeline")
+                # PostgreSQL warns if it gives up waiting for the synchronous standby.
+                if not connection.notices:
+                    self.commit_times.append(time.monotonic())
+                    self.acknowledged[number] = cursor.fetchone()[0]
+                connection.notices.clear()
+
+    def longest_gap(self, since):
+        """The most seconds without an acknowledged commit, between `since`, a value of `time.monotonic()`, and the last commit.
+
+        An outage counts only when it has ended, so call `advance` first. The time in which somebody holds `turn` counts too.
+        """
+        times = [since, *(moment for moment in self.commit_times if moment > since)]
+        expect(len(times) > 1, "the client has not committed since then")
+        return max(later - earlier for earlier, later in itertools.pairwise(times))
 
     def advance(self, rows=5):
         count = len(self.acknowledged) + rows
