@@ -190,10 +190,65 @@ fn the_old_data_stay_until_the_user_has_looked() {
         Vec::from_iter(plan.each("steps").iter().map(step)).join(", ")
     };
     let usual = steps(&[]);
-    let middle = "lock-data pg3, lock-data pg1, restore-backup pg2, replay pg2, inspect pg2, shut-down pg2, reset-dcs , start pg2";
-    assert!(usual.contains(middle) && usual.ends_with("reinit pg1, back-up pg2"), "{usual}");
-    assert!(steps(&["--candidate", "pg1"]).contains("copy-data pg1, restore-backup pg1"));
-    assert!(steps(&["--lost", "pg1"]).contains("copy-data pg2, restore-backup pg2"));
+    let middle = "stop pg3, stop pg1, lock-data pg3, lock-data pg1, promote pg2, swap-data pg2, reset-dcs , start pg2";
+    assert!(usual.starts_with("check-backup pg2, archive-wal pg1, restore-backup pg2, replay pg2, check-"), "{usual}");
+    assert!(usual.contains(middle) && usual.ends_with("set-aside pg1, start pg1, back-up pg2"), "{usual}");
+    assert!(steps(&["--candidate", "pg1"]).contains("promote pg1, swap-data pg1"));
+    assert!(steps(&["--lost", "pg1"]).contains("set-aside pg2, restore-backup pg2, replay pg2, inspect pg2"));
+}
+
+#[test]
+fn a_plan_fits_one_screen_and_says_that_it_is_not_rehearsed() {
+    let screen = |task: [&str; 3]| {
+        let mut command = program(&["plan"]);
+        command.args(task).arg("fixtures/released/1fb70d7e/capture.tar.zst").env("COLUMNS", "80");
+        let text = finish(&mut command).exits(0).stdout;
+        assert!(text.lines().count() <= 24, "{text}");
+        text
+    };
+    insta::assert_snapshot!(
+        screen(["restore", "--to", "2027-01-09 01:17:27+00"]) + &screen(["upgrade", "--to", "18.6"])
+    );
+}
+
+#[test]
+fn a_plan_that_is_no_go_has_steps_only_with_verbose() {
+    let arguments = ["plan", "upgrade", "--to", "17.2", "fixtures/status/healthy"];
+    assert!(!finish(&mut program(&arguments)).exits(3).stdout.contains("pg_upgrade"));
+    assert!(finish(program(&arguments).arg("-v")).exits(3).stdout.contains("pg_upgrade"));
+}
+
+#[test]
+fn what_no_rehearsal_shows_is_named() {
+    let mut site = Site::new(1, json!([])).backup("only", 1, 1, 5);
+    site.config["synchronous_mode"] = json!(true);
+    site.config["synchronous_mode_strict"] = json!(true);
+    let plan = site.run("strict", &["plan", "restore", "--to", "latest"]);
+    assert!(plan.lines("summary").contains("commits also wait until the first replica"), "{}", plan.lines("summary"));
+    let plan = site.run("locks", &["plan", "upgrade", "--to", "19"]);
+    assert!(plan.lines("warnings").contains("max_locks_per_transaction"));
+    assert!(!site.run("locks", &["plan", "upgrade", "--to", "18"]).lines("warnings").contains("max_locks"));
+}
+
+#[test]
+fn a_backup_with_wrong_checksums_has_to_be_accepted() {
+    let mut site = Site::new(1, json!([])).backup("only", 1, 1, 5);
+    site.backups[0]["error"] = json!(true);
+    let arguments = ["plan", "restore", "--to", "latest"];
+    assert!(site.run("damaged", &arguments).exits(1).lines("blockers/help").contains("--accept PTL783"));
+    let accepted = site.run("damaged", &[&arguments[..], &["--accept", "PTL783"]].concat()).exits(0);
+    assert!(accepted.lines("steps/command").contains("accepts_damage=yes"));
+}
+
+#[test]
+fn a_replica_method_has_to_work_with_the_new_version() {
+    let mut site = Site::new(1, json!([]));
+    site.config["postgresql"]["clone"] = json!({"command": "/usr/share/patroni/pg_clonecluster_patroni"});
+    for (methods, is_blocked) in [(json!(["clone"]), true), (json!(["clone", "basebackup"]), false)] {
+        site.config["postgresql"]["create_replica_methods"] = methods;
+        let blockers = site.run("clone", &["plan", "upgrade", "--to", "18"]).lines("blockers/message");
+        assert_eq!(blockers.contains("keeps using PostgreSQL 15"), is_blocked, "{blockers}");
+    }
 }
 
 #[test]
@@ -260,5 +315,9 @@ fn saved_plans_give_their_commands_again() {
         let member = saved["rebuild"]["member"].as_str().unwrap();
         let data = format!("data=/srv/{member}-disk/");
         assert!(checked.lines("steps/command").contains(&data), "{checked}");
+        for (step, saved) in checked.each("steps").iter().zip(saved["steps"].as_array().unwrap()) {
+            let host_lines = |step: &Value| Some(step["command"].as_str()?.split_once("<<'END'")?.1.to_owned());
+            assert_eq!(host_lines(step), host_lines(saved));
+        }
     }
 }

@@ -47,6 +47,10 @@ impl Desk {
     fn execute(&self, variables: &[(&str, &str)]) -> (Run, String) {
         self.run("--execute", variables)
     }
+
+    fn cut_over(&self, variables: &[(&str, &str)]) -> (Run, String) {
+        self.run("--execute --cutover", variables)
+    }
 }
 
 /// The numbers of the steps that a run has begun.
@@ -121,7 +125,7 @@ fn a_step_that_does_not_exist_is_an_error() {
 #[test]
 fn nothing_changes_while_the_cluster_is_another_one() {
     let desk = Desk::with_plan("other", &RESTORE);
-    for options in ["--execute", "--execute --from 4", "--execute --from 12", "--execute --rollback"] {
+    for options in ["--execute", "--execute --from 4", "--execute --cutover --from 12", "--execute --rollback"] {
         let (run, calls) = desk.run(options, &[("FAIL", "patrolint wait*dcs_servers=*pg1.address=*")]);
         assert_eq!((run.code, changes(&calls)), (1, vec![]), "{options}");
     }
@@ -129,19 +133,26 @@ fn nothing_changes_while_the_cluster_is_another_one() {
 
 #[test]
 fn a_rollback_fits_how_far_the_script_has_come() {
+    let rehearsed = Desk::with_plan("rehearsed", &RESTORE);
+    rehearsed.execute(&[]).0.exits(0);
+    let (run, calls) = rehearsed.run("--execute --rollback", &[]);
+    assert!(run.code == 0 && matches!(changes(&calls).as_slice(), [only] if only.ends_with("sh -e")), "{calls}");
+
     let early = Desk::with_plan("early", &RESTORE);
-    early.execute(&[("KILL", "*systemctl stop*")]);
+    early.cut_over(&[("KILL", "*systemctl stop*")]);
     let (run, calls) = early.run("--execute --rollback", &[]);
-    assert!(run.code == 0 && changes(&calls).iter().all(|call| call.contains("systemctl start")), "{calls}");
-    assert_eq!(changes(&calls).len(), 3);
-    early.execute(&[]).0.exits(2);
+    let starts = Vec::from_iter(changes(&calls).iter().map(|call| call.contains("systemctl start")));
+    // The last call discards the copy.
+    assert_eq!((run.code, starts), (0, vec![true, true, true, false]), "{calls}");
+    early.cut_over(&[]).0.exits(2);
 
     let late = Desk::with_plan("late", &RESTORE);
-    late.execute(&[("FAIL", "patronictl*remove*")]).0.exits(1);
-    assert!(late.run("--execute --rollback", &[]).1.contains("patronictl -c /etc/patroni/patroni.yml reinit"));
+    late.cut_over(&[("FAIL", "patronictl*remove*")]).0.exits(1);
+    let (run, calls) = late.run("--execute --rollback", &[]);
+    assert!(run.stdout.contains("Give up the restored data") && !calls.contains("reinit"), "{calls}");
 
     let finished = Desk::with_plan("finished", &RESTORE);
-    finished.execute(&[]).0.exits(0);
+    finished.cut_over(&[]).0.exits(0);
     let (run, calls) = finished.run("--execute --rollback", &[]);
     assert_eq!((run.code, calls.as_str()), (2, ""));
 }
@@ -154,9 +165,42 @@ fn an_old_restore_states_the_present_loss_first() {
     let date =
         file(&desk.0, "bin/date", format!("#!/bin/sh\necho {}\n", planned_at.expect("it has its time") + 14 * 60));
     fs::set_permissions(date, fs::Permissions::from_mode(0o755)).expect("the file is ours");
-    let run = desk.execute(&[]).0.exits(0);
+    let run = desk.cut_over(&[]).0.exits(0);
     let (before, during) = run.stdout.split_once("== 1.").expect("it has begun");
     for part in [before, during] {
         assert!(part.contains("DATA LOSS") && part.contains("the 14 min of work"), "{}", run.stdout);
+    }
+}
+
+#[test]
+fn only_the_cutover_stops_a_member() {
+    // The schema can change after the rehearsal of an upgrade, so its cutover begins with another one.
+    for (arguments, first_step) in [(RESTORE, 5), (["plan", "upgrade", "--to", "18.6", CAPTURE], 1)] {
+        let desk = Desk::with_plan(arguments[1], &arguments);
+        for options in ["--execute", "--execute", "--execute --from 1"] {
+            let (run, calls) = desk.run(options, &[]);
+            assert!(
+                run.exits(0).stdout.contains("The rehearsal has worked") && !calls.contains("systemctl stop"),
+                "{calls}"
+            );
+        }
+        for options in ["--execute --from 5", "--execute --from 8", "--execute --cutover --rollback"] {
+            let (run, calls) = desk.run(options, &[]);
+            assert_eq!((run.code, calls.as_str()), (2, ""), "{options}");
+        }
+        let (run, calls) = desk.cut_over(&[("FAIL", "patronictl*remove*")]);
+        assert!(steps(&run)[0] == first_step && calls.contains("systemctl stop"), "{}", run.stdout);
+        assert!(run.stderr.contains("plan.sh --execute --cutover"), "{}", run.stderr);
+        desk.execute(&[]).0.exits(2);
+    }
+    Desk::with_plan("no-cutover", &["plan", "stop", CAPTURE]).cut_over(&[]).0.exits(2);
+}
+
+#[test]
+fn a_failed_rehearsal_does_not_lead_to_the_cutover() {
+    let desk = Desk::with_plan("failed-rehearsal", &RESTORE);
+    for _ in 0..2 {
+        let (run, calls) = desk.cut_over(&[("FAIL", "ssh*sh -e")]);
+        assert!(run.code == 1 && steps(&run) == [1] && !calls.contains("systemctl stop"), "{calls}");
     }
 }

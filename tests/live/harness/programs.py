@@ -9,6 +9,8 @@ import tempfile
 
 from harness.servers import TARGET
 
+NEWEST_ON_CONDA_FORGE = 18
+
 
 @functools.cache
 def folder():
@@ -32,10 +34,12 @@ def from_conda_forge(name, program, *packages):
 
 
 def postgresql(major):
-    """The folder with the programs of this PostgreSQL: the system's, or else those of conda-forge."""
+    """The folder with the programs of this PostgreSQL: the system's, or else those of conda-forge or of Debian experimental."""
     system = pathlib.Path(f"/usr/lib/postgresql/{major}/bin")
     if (system / "postgres").exists():
         return system
+    if major > NEWEST_ON_CONDA_FORGE:
+        return newest_postgresql(major)
     return from_conda_forge(f"postgresql-{major}", "postgres", f"postgresql={major}", "tzdata")
 
 
@@ -53,7 +57,7 @@ def from_debian(suite, program, *packages):
     return prefix / "usr" / "bin"
 
 
-def unpack(suite, packages, prefix):
+def unpack(suite, packages, prefix, with_dependencies=False):
     """Downloads packages from the system's mirror of Debian, with a state of apt that is thrown away."""
     with tempfile.TemporaryDirectory() as name:
         state = pathlib.Path(name)
@@ -66,8 +70,9 @@ def unpack(suite, packages, prefix):
                   "Cache": "cache"}
         apt = ["apt-get", "-qq", "-oAcquire::Languages=none", *(f"-oDir::{option}={state / place}" for option, place in places.items())]
         subprocess.run([*apt, "update"], check=True)
-        subprocess.run([*apt, "download", *packages], check=True, cwd=state)
-        for package in state.glob("*.deb"):
+        download = ["install", "-dy", "--no-install-recommends"] if with_dependencies else ["download"]
+        subprocess.run([*apt, *download, *packages], check=True, cwd=state)
+        for package in state.rglob("*.deb"):
             subprocess.run(["dpkg-deb", "-x", package, prefix], check=True)
 
 
@@ -100,3 +105,20 @@ def pgbackrest():
         subprocess.run(["patchelf", *paths, "--output", patched, original], check=True)
         patched.chmod(0o755)
     return patched
+
+
+def newest_postgresql(major):
+    """The folder with the programs of a PostgreSQL from Debian experimental. They are patched to load the libraries of sid."""
+    prefix = folder() / f"postgresql-{major}-debian"
+    programs, done = prefix / "usr" / "lib" / "postgresql" / str(major) / "bin", prefix / "patched"
+    if not done.exists():
+        shutil.rmtree(prefix, ignore_errors=True)
+        # The version in sid needs the same libraries.
+        unpack("sid", ["postgresql"], prefix, with_dependencies=True)
+        unpack("experimental", [f"postgresql-{major}", f"postgresql-client-{major}", "libpq5"], prefix)
+        loader = next(prefix.glob("usr/lib/*/ld-linux*"))
+        for program in programs.iterdir():
+            if program.read_bytes().startswith(b"\x7fELF"):
+                subprocess.run(["patchelf", "--set-interpreter", loader, "--force-rpath", "--set-rpath", loader.parent, program], check=True)
+        done.touch()
+    return programs

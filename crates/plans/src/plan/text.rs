@@ -166,15 +166,11 @@ fn add_phases(report: &Report, rebuild: &Rebuild, is_condensed: bool, out: &mut 
     }
     if is_condensed {
         let need = match acts.as_slice() {
-            [rehearsal, _] => format!("to go past phase {}", rehearsal.phases.len()),
+            [rehearsal, _] => format!("after phase {}", rehearsal.phases.len()),
             _ => "to begin".to_owned(),
         };
         out.gap();
-        out.paragraph(
-            2,
-            2,
-            format!("-o plan.sh writes the script, which needs --cutover {need}. -v shows the commands."),
-        );
+        out.paragraph(2, 2, format!("-v shows the commands. The script of -o plan.sh needs --cutover {need}."));
     }
 }
 

@@ -1,6 +1,6 @@
 //! A restore or a major upgrade on one screen: its phases, without their commands.
 
-use patrolint_answer::phrase::{listed, size};
+use patrolint_answer::phrase::{listed, sentence, size};
 
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::{Rebuild, RebuildWork, Restore, RestorePlace, Upgrade};
@@ -26,13 +26,13 @@ fn beside(rebuild: &Rebuild, restore: &Restore, loss: &str) -> Vec<Act> {
         heading: "While the cluster serves".to_owned(),
         phases: vec![
             format!("Restore a copy on {member} from {}.", backup(restore)),
-            "Look at the copy. To get single tables back, dump them and discard the copy.".to_owned(),
+            "Look at the copy. Dump the tables that you need, and discard it.".to_owned(),
         ],
     };
     let cutover = Act {
-        heading: format!("Only if you want the whole cluster back. {loss}"),
+        heading: format!("Only for the whole cluster. {loss}"),
         phases: vec![
-            format!("Stop all members{}, and put the copy in place on {member}.", locked(rebuild)),
+            format!("Stop all members, and put the copy in place on {member}."),
             start(rebuild),
             rest(rebuild),
         ],
@@ -53,7 +53,7 @@ fn in_place(rebuild: &Rebuild, restore: &Restore, loss: &str) -> Act {
     Act {
         heading: format!("{reason}, so the backup replaces the data of {member}. {loss}"),
         phases: vec![
-            format!("Stop all members{}.", locked(rebuild)),
+            "Stop all members, and keep the others from starting.".to_owned(),
             format!("Restore {} on {member}, and look at the result. {present_data}.", backup(restore)),
             start(rebuild),
             rest(rebuild),
@@ -70,11 +70,14 @@ fn of_upgrade(rebuild: &Rebuild, upgrade: &Upgrade) -> Vec<Act> {
             format!("Start PostgreSQL {} with the configuration of each member.", upgrade.new),
         ],
     };
-    let edit =
-        if rebuild.needs_manual_edits(upgrade) { ". You change some paths by hand" } else { ", and change the paths" };
+    let edit = if rebuild.needs_manual_edits(upgrade) { "change paths by hand" } else { "change the paths" };
     let cutover = Act {
         heading: "The cutover, in which clients are down until phase 4".to_owned(),
-        phases: vec![format!("Stop all members, run pg_upgrade on {member}{edit}."), start(rebuild), rest(rebuild)],
+        phases: vec![
+            format!("Stop all members, run pg_upgrade on {member}, and {edit}."),
+            start(rebuild),
+            rest(rebuild),
+        ],
     };
     vec![rehearsal, cutover]
 }
@@ -82,11 +85,6 @@ fn of_upgrade(rebuild: &Rebuild, upgrade: &Upgrade) -> Vec<Act> {
 fn backup(restore: &Restore) -> String {
     let amount = restore.bytes.map(|bytes| format!(" ({})", size(bytes as f64))).unwrap_or_default();
     format!("the backup {}{amount}", restore.backup)
-}
-
-fn locked(rebuild: &Rebuild) -> String {
-    let others = Vec::from_iter(rebuild.others().cloned());
-    if others.is_empty() { String::new() } else { format!(", keep {} from starting", listed(&others)) }
 }
 
 fn start(rebuild: &Rebuild) -> String {
@@ -110,5 +108,5 @@ fn rest(rebuild: &Rebuild) -> String {
         Some((only, _)) => only.clone(),
         None => "wait until the cluster accepts writes".to_owned(),
     };
-    patrolint_answer::phrase::sentence(&text)
+    sentence(&text)
 }

@@ -193,7 +193,7 @@ impl ScriptWriter<'_> {
         let lost_commits = self.lost_commits();
         if let Some(words) = &lost_commits {
             self.add(format!("\n{STATE_LOSS}() {{\n    state_age\n    printf '%s\\n' {words}\n}}"));
-            self.add(format!("[ -z \"$cutover\" ] || [ \"$from\" -gt \"$way_back\" ] || {STATE_LOSS}"));
+            self.add(format!("[ -z \"$cutover\" ] || [ \"$from\" -eq \"$cutover_step\" ] || [ \"$from\" -gt \"$way_back\" ] || {STATE_LOSS}"));
         }
         let mut before = report.plan.before.clone();
         for (index, step) in steps.iter().enumerate() {
@@ -201,8 +201,9 @@ impl ScriptWriter<'_> {
                 self.lines.extend(rehearsal::end(&self.commands, rebuild));
             }
             let rows = rows::of(report, index, &report.deployment, Detail::Full);
-            // The user confirms the restored data in that step, and can still go back.
-            let loss = (lost_commits.is_some() && step.action.verb == Verb::Inspect).then_some(STATE_LOSS);
+            // A rehearsal can take hours. At the inspection, the user confirms the restored data, and can still go back.
+            let states_loss = Some(report.number(index)) == report.cutover() || step.action.verb == Verb::Inspect;
+            let loss = (lost_commits.is_some() && states_loss).then_some(STATE_LOSS);
             let writer = StepWriter { commands: &self.commands, step, rows: &rows, before: &before, loss };
             self.lines.extend(writer.lines(report.number(index)));
             before = self.commands.observable(&step.after);

@@ -13,13 +13,13 @@ from suites.rebuild_lab.desk import Desk
 from suites.rebuild_lab.ledger import TIMELINE, Ledger
 from suites.switchover_lab import services
 
-PATRONI, MAJORS = "4.1.5", (13, 15, 16, 18)
+PATRONI, MAJORS = "4.1.5", (13, 15, 16, 17, 18)
 PGBACKREST = "pgbackrest --stanza=demo"
 
 
 def rerun_in_namespaces():
     """Installs the programs, and runs this script again in new namespaces. Returns its exit code."""
-    install((PATRONI, major) for major in MAJORS)
+    install((PATRONI, major) for major in (*MAJORS, 19))
     programs.pgbackrest()
     binary()
     return isolation.rerun(str(environment(PATRONI) / "bin" / "python"))

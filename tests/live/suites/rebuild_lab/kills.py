@@ -5,7 +5,7 @@ import pathlib
 import re
 
 from harness.runner import expect
-from suites.rebuild_lab.plans import Plan, is_under_way
+from suites.rebuild_lab.plans import Plan, is_under_way, steps_begun
 from suites.rebuild_lab.upgrades import release
 
 NEW = 18
@@ -47,7 +47,7 @@ def resume_restore(site, random):
     output = plan.kill(have_stopped(site, 1))
     expect(re.search(r"DATA LOSS: .* \d+ (s|min)\b", output), "the script stopped a member before it stated the present data loss")
     site.wait_for_expiry(site.stopped())
-    plan.kill(has_no_keys, inspect=plan.look)
+    plan.kill(has_no_keys)
     expect_answers_without_keys(site, plan)
     plan.finish()
     site.expect_health(site.major, settings, moment, timeline)
@@ -81,8 +81,7 @@ def killed_upgrade(site):
     site.back_up()
     site.settle()
     settings, plan = site.settings(), Plan(site, "upgrade", "--to", release(site, NEW), "--mode", "link")
-    plan.kill(restores_schema)
-    expect(plan.killed_in == plan.number_of("upgrade-data"), "the lab killed the script in another step than that of pg_upgrade")
+    plan.kill_by(lambda output: plan.number_of("upgrade-data") in steps_begun(output) and restores_schema(), restores_schema.__doc__)
     return plan, settings
 
 
@@ -90,12 +89,8 @@ def resume_upgrade(site, _):
     """kills an upgrade while pg_upgrade runs, and resumes it"""
     site.open(versioned=True)
     plan, settings = killed_upgrade(site)
-
-    def configure():
-        site.use(NEW)
-        return "done"
-
-    plan.finish(configure=configure)
+    plan.finish()
+    site.follow(NEW)
     site.expect_health(NEW, settings)
 
 
@@ -104,6 +99,6 @@ def roll_upgrade_back(site, _):
     site.open()
     plan, settings = killed_upgrade(site)
     expect(site.primary.runs_version(NEW), "the kill has left no server of the new version behind")
-    plan.roll_back(unconfigure=lambda: "done")
+    plan.roll_back()
     expect(not site.primary.runs_version(NEW), "the server that pg_upgrade has started still runs")
     site.expect_health(site.major, settings)

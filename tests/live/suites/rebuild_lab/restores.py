@@ -1,15 +1,44 @@
-"""The scenarios that run the script of `plan restore`."""
+"""The scenarios that run the script of `plan restore` to its end, or roll it back."""
 
 from harness.runner import expect
 from suites.rebuild_lab.deployment import PGBACKREST
+from suites.rebuild_lab.hosts import HOME
+from suites.rebuild_lab.ledger import TIMELINE
 from suites.rebuild_lab.plans import Plan
 
 
 def restore(site, target, moment, *options):
+    """Rehearses, compares the copy with the moment, and cuts over."""
     settings, timeline = site.settings(), site.timeline()
     plan = Plan(site, "restore", "--to", target, *options)
-    plan.finish(inspect=plan.look)
+    output = plan.rehearse().output
+    found = frozenset(map(int, ask_copy(site, output, "SELECT number FROM ledger").split()))
+    expect(found == moment.rows, "the copy does not have the rows of the target")
+    plan.look()
+    plan.finish()
     site.expect_health(site.major, settings, moment, timeline)
+    expect(site.timeline() > timeline + 1, "the restore has used a timeline twice")
+
+
+def printed_command(output, program):
+    """The command with this program that the script prints at the end of the rehearsal."""
+    return next(line.strip() for line in output.splitlines() if f"/{program} -h " in line)
+
+
+def ask_copy(site, output, query):
+    command = printed_command(output, "psql").replace("SELECT count(*) FROM TABLE", query).replace("DATABASE", "postgres -At")
+    outcome = site.run_on(site.desk, "sh", "-c", command)
+    expect(outcome.code == 0, f"{command} failed: {outcome.text}")
+    return outcome.stdout
+
+
+def nodes(site):
+    return [word for member in site.members for word in ("--node", member.name)]
+
+
+def stop_cluster(site):
+    for member in (*site.replicas(), site.leader()):
+        member.stop()
 
 
 def across_failover(site, random):
@@ -25,6 +54,18 @@ def across_failover(site, random):
         restore(site, moments[number].time, moments[number])
 
 
+def latest(site, _):
+    """restores a running cluster to the end of the archive, which includes the commits after the rehearsal"""
+    site.open()
+    site.back_up()
+    site.ledger.marks(3)
+    settings, plan = site.settings(), Plan(site, "restore", "--to", "latest")
+    plan.rehearse()
+    site.ledger.marks(3)
+    plan.finish()
+    site.expect_health(site.major, settings)
+
+
 def down(site, random):
     """restores a stopped cluster without keys to the end of the archive; pgBackRest rebuilds the replicas"""
     site.open()
@@ -35,13 +76,37 @@ def down(site, random):
     site.set({"postgresql.recovery_conf.restore_command": f'{PGBACKREST} archive-get %f "%p"'})
     site.switch_to(random.choice(site.replicas()))
     site.ledger.marks(3)
-    settings, timeline, leader = site.settings(), site.timeline(), site.leader()
+    settings, timeline = site.settings(), site.timeline()
     with site.ledger.turn:
         moment = site.ledger.mark()
-        for member in (*site.replicas(), leader):
-            member.stop()
+        stop_cluster(site)
     site.etcd.checked("del", "--prefix", "/service/demo/")
-    plan = Plan(site, "restore", "--to", "latest", *(word for member in site.members for word in ("--node", member.name)))
+    plan = Plan(site, "restore", "--to", "latest", *nodes(site))
+    expect(plan.execute().code == 2, "without --cutover, the script did not refuse a plan that has no rehearsal")
+    plan.finish(inspect=plan.look)
+    site.expect_health(site.major, settings, moment, timeline)
+
+
+def crashed(site, random):
+    """restores over the leader after a crash of all members, with a WAL directory and a tablespace; rolls the first attempt back"""
+    site.open(versioned=True)
+    site.spread_out()
+    site.back_up()
+    moment = random.choice(site.ledger.marks(4))
+    site.expect_archiving()
+    settings = site.settings()
+
+    def plan_after_crash():
+        leader = site.leader()
+        for member in (leader, *site.replicas()):
+            member.crash()
+        site.wait_for_expiry(site.members)
+        return Plan(site, "restore", "--to", moment.time, "--leader", leader.name, "--candidate", leader.name)
+
+    plan = plan_after_crash()
+    plan.abandon(inspect=plan.look)
+    site.expect_health(site.major, settings)
+    timeline, plan = site.timeline(), plan_after_crash()
     plan.finish(inspect=plan.look)
     site.expect_health(site.major, settings, moment, timeline)
 
@@ -56,46 +121,64 @@ def points(site, random):
     restore(site, moment.lsn, moment)
 
 
-def rollback(site, random):
-    """stops a restore when the user looks at the data, and rolls it back"""
-    site.open()
-    site.back_up()
-    settings = site.settings()
-    plan = Plan(site, "restore", "--to", random.choice(site.ledger.marks(4)).time)
-    plan.abandon("inspect", plan.look)
-    site.expect_health(site.major, settings)
-
-
 def spread_out(site, random):
-    """restores with a configuration directory, a WAL directory and a tablespace"""
+    """rolls a cutover back and repeats it, with a configuration directory, a WAL directory and a tablespace"""
     site.open(versioned=True)
     site.spread_out()
     site.back_up()
-    moment = random.choice(site.ledger.marks(4))
+    settings, moment = site.settings(), random.choice(site.ledger.marks(4))
+    Plan(site, "restore", "--to", moment.time).abandon()
+    site.expect_health(site.major, settings)
+    leader, timeline = site.leader(), site.timeline()
     restore(site, moment.time, moment)
+    expect_old_data(site, leader, timeline)
+
+
+def expect_old_data(site, member, timeline):
+    """What the former leader has set aside has to start by itself, with every commit of the abandoned timeline."""
+    options = f"--config-file=/dev/null --hba_file={HOME}/trust --ident_file=/dev/null --data_directory=$old -h '' -k {HOME} -p 5544"
+    pg_ctl, psql = (f"{member.bin_dir(site.major)}/{program}" for program in ("pg_ctl", "psql"))
+    query = f"SELECT number FROM ledger WHERE timeline = {TIMELINE} AND EXISTS (SELECT FROM orders)"
+    rows = member.must(
+        f"old=$(ls -d {member.data}.restore-*/old); echo 'local all all trust' >trust\n"
+        f'{pg_ctl} -sD $old -l old.log -o "{options}" start\n'
+        f'{psql} -XAt -h {HOME} -p 5544 -c "{query}"; {pg_ctl} -sD $old stop'
+    )
+    wanted = {number for number, its_timeline in site.ledger.acknowledged.items() if its_timeline == timeline}
+    expect(wanted and wanted <= set(map(int, rows.split())), f"the old data of {member.name} lack acknowledged rows")
 
 
 def on_leader(site, random):
-    """restores on the leader, whose data are copied first; rolls the first attempt back"""
+    """restores beside the leader; rolls the first attempt back"""
     site.open()
     site.back_up()
     settings, moment = site.settings(), random.choice(site.ledger.marks(4))
-    plan = Plan(site, "restore", "--to", moment.time, "--candidate", site.leader().name)
-    plan.abandon("inspect", plan.look)
+    Plan(site, "restore", "--to", moment.time, "--candidate", site.leader().name).abandon()
     site.expect_health(site.major, settings)
     restore(site, moment.time, moment, "--candidate", site.leader().name)
 
 
-def again(site, random):
-    """stops a restore when the user looks at the data, and plans again as it advises; prepared transactions were allowed then"""
+def no_room(site, random):
+    """restores over a replica, stops when the user looks at the data, and plans again; prepared transactions were allowed then"""
     site.open(max_prepared_transactions=5)
     site.back_up()
     site.execute(site.leader(), "BEGIN; INSERT INTO orders VALUES (1); PREPARE TRANSACTION 'once'", "COMMIT PREPARED 'once'")
     site.lower("max_prepared_transactions", 0)
     first, second = random.sample(site.ledger.marks(4), 2)
     settings, timeline = site.settings(), site.timeline()
-    plan = Plan(site, "restore", "--to", first.time)
-    expect(plan.execute(inspect=lambda: "no").code != 0, "the script went on after the answer no")
+
+    def plan_without_room(*arguments):
+        with site.ledger.turn:
+            for member in site.members:
+                member.leave_free(30)
+            plan = Plan(site, "restore", *arguments)
+            for member in site.members:
+                member.enlarge()
+        return plan
+
+    plan = plan_without_room("--to", first.time)
+    expect("cannot hold a copy" in " ".join(plan.outcome.stdout.split()), "the plan does not say that there is no room")
+    expect(plan.execute("--cutover", inspect=lambda: "no").code != 0, "the script went on after the answer no")
     advice = next(step["drain"] for step in plan.json["steps"] if step["verb"] == "inspect")
     plan = Plan(site, "restore", "--to", second.time, *advice[advice.index("--candidate") : -1].split())
     plan.finish(inspect=plan.look)

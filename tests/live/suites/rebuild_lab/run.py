@@ -15,7 +15,8 @@ import traceback
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness.runner import Arguments, Miss, expect, report
-from suites.rebuild_lab import kills, restore_blockers, restores, twin, upgrade_blockers, upgrades
+from suites.rebuild_lab import kills, on_debian, rehearsals, restore_blockers, restores, twin, upgrade_blockers, upgrades
+from suites.rebuild_lab.debian_site import DebianSite
 from suites.rebuild_lab.deployment import Site, prepare_namespaces, rerun_in_namespaces
 from suites.rebuild_lab.plans import Plan
 
@@ -42,14 +43,20 @@ SCENARIOS = {
     "restore-failover": (restores.across_failover, 15),
     "restore-down": (restores.down, 18),
     "restore-points": (restores.points, 13),
-    "restore-rollback": (restores.rollback, 15),
+    "restore-latest": (restores.latest, 15),
+    "restore-crashed": (restores.crashed, 15),
     "restore-on-leader": (restores.on_leader, 15),
-    "restore-again": (restores.again, 15),
+    "restore-no-room": (restores.no_room, 15),
     "restore-spread-out": (restores.spread_out, 16),
     "restore-killed": (kills.resume_restore, 15),
     "restore-killed-rollback": (kills.roll_restore_back, 15),
     "restore-blockers": (restore_blockers.run, 15),
     "restore-refusals": (restore_blockers.exclusive, 15),
+    "restore-damaged": (rehearsals.damaged_backups, 15),
+    "restore-own-settings": (rehearsals.own_settings, 15),
+    "hangups": (rehearsals.hangups, 15),
+    "upgrade-refused": (rehearsals.refused_schemas, 17),
+    "upgrade-to-19": (rehearsals.refused_role_setting, 15),
     "upgrade-link": (upgrades.link, 15),
     "upgrade-copy": (upgrades.copy, 13),
     "upgrade-spread-out": (upgrades.spread_out, 16),
@@ -57,14 +64,23 @@ SCENARIOS = {
     "upgrade-killed-rollback": (kills.roll_upgrade_back, 15),
     "upgrade-guards": (upgrades.guards, 15),
     "upgrade-blockers": (upgrade_blockers.run, upgrade_blockers.OLD),
+    "debian-restore": (on_debian.restore, 15),
+    "debian-upgrade": (on_debian.upgrade, 15),
+    "debian-downtime": (on_debian.downtime, 15),
 }
+
+
+def new_site(name, major):
+    if name.startswith("debian"):
+        return DebianSite(major, gibibytes=2 if name == "debian-downtime" else None)
+    return Site(major)
 
 
 def play(name, options):
     """Returns what went wrong."""
     scenario, major = SCENARIOS[name]
     print(f"\n#### {name}, seed {options.seed}", flush=True)
-    with contextlib.closing(Site(major)) as site:
+    with contextlib.closing(new_site(name, major)) as site:
         try:
             scenario(site, random.Random(f"{options.seed} {name}"))
         except Exception as error:

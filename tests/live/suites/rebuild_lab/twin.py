@@ -33,7 +33,7 @@ def footprint(cluster):
 
 def expect_refusals(site, twin, plan):
     before = footprint(site), footprint(twin)
-    later_steps = [("--from", str(step["number"])) for step in plan.json["steps"]]
+    later_steps = [(*plan.cutover_option(), "--from", str(step["number"])) for step in plan.json["steps"]]
     for options in [(), *later_steps, ("--rollback",), ("--rollback", "--from", "2")]:
         run = plan.execute(*options, variables={"PLAN_CONFIG": CONFIGURATION, "PLAN_TIMEOUT": "20", "PLAN_PATIENCE": "20"})
         after, what = (footprint(site), footprint(twin)), " ".join(["the script of", plan.arguments[0], *options])

@@ -18,20 +18,13 @@ def upgrade(site, major, mode):
     settings, fixed = site.settings(), site.execute(site.leader(), FIXED)
     arguments = "upgrade", "--to", release(site, major), "--mode", mode
 
-    def configure():
-        plan.look()
-        site.use(major)
-        return "done"
-
-    def unconfigure():
-        site.use(site.major)
-        return "done"
-
-    plan = Plan(site, *arguments)
-    plan.abandon("configure", configure, unconfigure=unconfigure)
+    Plan(site, *arguments).abandon()
     site.expect_health(site.major, settings)
     plan = Plan(site, *arguments)
-    plan.finish(configure=configure)
+    plan.rehearse()
+    plan.look()
+    plan.finish()
+    site.follow(major)
     site.expect_health(major, settings)
     found = site.execute(site.leader(), FIXED)
     expect(found == fixed, f"checksums, WAL segment size and encoding were {fixed}, and are now {found}")
@@ -44,8 +37,9 @@ def link(site, _):
 
 
 def copy(site, _):
-    """upgrades from 13 to 16 by copying, in synchronous mode, with small WAL segments and the same data_dir"""
+    """upgrades from 13 to 16 by copying, in strict mode, with small WAL segments and the same data_dir"""
     site.open(plain_ssh=True, synchronous=True, initdb=("data-checksums", {"wal-segsize": "4"}))
+    site.set({"synchronous_mode_strict": True})
     upgrade(site, 16, "copy")
 
 
@@ -57,21 +51,17 @@ def spread_out(site, _):
 
 
 def guards(site, _):
-    """finds a view that the new version refuses before anything stops, and refuses a rollback onto linked files that were used"""
+    """stops at paths that the user has not changed, and refuses a rollback onto linked files that were used"""
     site.open()
     site.back_up()
     site.settle()
-    leader, arguments = site.leader(), ("upgrade", "--to", release(site, 18), "--mode", "link")
-    site.execute(leader, "CREATE VIEW gone AS SELECT checkpoints_timed FROM pg_stat_bgwriter")
-    expect(Plan(site, *arguments).execute().code != 0 and leader.leads(), "the script did not stop while the cluster ran")
-    site.execute(leader, "DROP VIEW gone", "CREATE VIEW kept AS SELECT pid FROM pg_stat_activity")
-    plan = Plan(site, *arguments)
-
-    def start_by_hand():
-        pg_ctl = f"{leader.bin_dir(18)}/pg_ctl -D {leader.data}"
-        leader.must(f"{pg_ctl} -l by-hand.log start && {pg_ctl} stop")
-        return "no"
-
-    expect(plan.execute(configure=start_by_hand).code != 0, "the script went on after the answer no")
+    leader, replica = site.leader(), site.replicas()[0]
+    # No replacement of text can change a path that YAML spells with an escape.
+    replica.file.write_text(replica.file.read_text().replace('postgresql-15/bin"', 'postgresql-15/bi\\x6e"'))
+    plan = Plan(site, "upgrade", "--to", release(site, 18), "--mode", "link")
+    run = plan.execute("--cutover", configure=lambda: "done")
+    expect(run.code == 1 and "postgresql.bin_dir is not" in run.output, "the script went on with the old bin_dir")
+    pg_ctl = f"{leader.bin_dir(18)}/pg_ctl -D {leader.data}"
+    leader.must(f"{pg_ctl} -l by-hand.log start && {pg_ctl} stop")
     expect(plan.execute("--rollback").code != 0, "the rollback did not refuse")
     expect((leader.data / "PG_VERSION").read_text() == "18\n", "the rollback has touched the new data directory")
