@@ -14,10 +14,11 @@ each_directory() {
     done <"$work/directories"
 }
 
-# list_directories: writes the list for each_directory. The file tablespaces has those of the backup, if there is one.
+# list_directories: adds those that the list of each_directory lacks. The file tablespaces has those of the backup, if there is one.
 list_directories() {
-    touch "$work/tablespaces"
+    touch "$work/tablespaces" "$work/directories"
     {
+        cat "$work/directories"
         directory_entry data "$data"
         [ ! -L "$data/pg_wal" ] || directory_entry wal "$(link_target "$data/pg_wal")"
         for link in "$data"/pg_tblspc/*; do
@@ -36,6 +37,7 @@ link_target() {
 
 # directory_entry KIND PATH: the holder is beside the path, or else beside the data, or else in the path itself.
 directory_entry() {
+    if grep -qx "$1" "$work/directories"; then return 0; fi
     printf '%s\n%s\n' "$1" "$2"
     if can_rename "$2" "${2%/*}" || { [ "$1" = data ] && [ ! -e "$2" ]; }; then
         printf '%s\n' "$2.$name"
@@ -47,7 +49,7 @@ directory_entry() {
 }
 
 need_renamable() {
-    mkdir -p "$original" || fail "The backup needs the directory $original. Create it for postgres on every member."
+    [ -d "$original" ] || install -d -m 700 "$original" || fail "The backup needs the directory $original. Create it for postgres on every member."
     install -d -m 700 "$holder"
     can_rename "$original" "$holder" || fail "$original and $holder are on different file systems, so no rename can swap them."
     findmnt -nlo TARGET | while read -r mount; do
@@ -126,7 +128,7 @@ move_back() {
 # delete_copy: never deletes the old data.
 delete_copy() {
     [ ! -d "$holder/new/pg_tblspc" ] || chmod u+w "$holder/new/pg_tblspc"
-    rm -rf "${holder:?}/new" "${holder:?}/spool"
+    rm -rf "${holder:?}/new" "${holder:?}/spool" "${holder:?}/unlisted"
     remove_empty_holder
 }
 

@@ -4,6 +4,7 @@
 check_backup() {
     enter_work
     [ ! -e old-data-moved ] && [ ! -e overwritten ] || exit 0
+    forget_copy
     save_parameters_of "$conf"
     if [ -n "$pgbackrest" ]; then
         $pgbackrest ${repository:+--repo="$repository"} info --set="$backup" >backup.txt
@@ -35,6 +36,8 @@ archive_wal() {
 
 restore_backup() {
     enter_work
+    [ -z "$beside" ] || [ ! -e old-data-moved ] || fail 'The copy is in place already. Go on with a later step, or roll back.'
+    rm -f promoted
     trap end_job EXIT
     stop_server "$bin" "$copy" immediate
     # pgBackRest takes the file that a crash has left for a running server.
@@ -72,6 +75,7 @@ replay() {
 check_cutover() {
     enter_work
     [ -e "$copy/PG_VERSION" ] || fail "The copy in $copy is gone. Make it again with --from 1."
+    [ ! -e "$data.$name/unlisted" ] || fail "The backup has a tablespace that pgbackrest info does not list, so its path is not known."
     need_unpromoted
     is_running "$bin" "$copy" || replay_to_target
     drop_dead_links
@@ -118,7 +122,7 @@ swap_data() {
 
 set_aside() {
     enter_work
-    [ -e directories ] || list_directories
+    list_directories
     each_directory need_outer_holder
     move_old_data
     each_directory print_old_data
@@ -141,9 +145,15 @@ revert_restore() {
 
 discard() {
     enter_work
+    forget_copy
+}
+
+forget_copy() {
     [ -z "$beside" ] || stop_server "$bin" "$copy" immediate
     each_directory delete_copy
-    rm -rf roles.sql settings from-backup
+    # The list is the only record of old data that are still set aside.
+    [ -e old-data-moved ] || rm -f directories
+    rm -rf roles.sql settings from-backup promoted
 }
 
 make_place() {
@@ -366,13 +376,12 @@ end_recovery() {
 use_own_settings() {
     stop_server "$bin" "$data" fast
     rm -f "$data/postgresql.conf"
-    cp -a "$work/from-backup/." "$data"
+    find "$work/from-backup" -mindepth 1 -exec cp -at "$data/" {} +
     for path in "$work"/settings/* "$work"/settings/.[!.]*; do
         [ -e "$path" ] || [ -L "$path" ] || continue
         rm -rf "${data:?}/${path##*/}"
         cp -a "$path" "$data/"
     done
-    chmod 700 "$data"
     # The copy of a cluster that is down can say that it is paused, and a paused Patroni starts no server.
     [ ! -e "$data/patroni.dynamic.json" ] || sed -i 's/"pause": true/"pause": false/' "$data/patroni.dynamic.json"
     options="--config-file='$conf/postgresql.conf' -h '' -k '$work' -p 5432 --archive_command= --logging_collector=off"

@@ -45,6 +45,7 @@ lock_data() {
     # Patroni's reinit also removes the old WAL directory and tablespaces, so the data move to the path that it will use.
     if [ "$new" != "$data" ] && [ -d "$data" ]; then
         copy_config_dir "$new" "$newconf"
+        mkdir -p "${new%/*}"
         mv -T "$data" "$new"
     fi
 }
@@ -88,12 +89,12 @@ edit_paths() {
     enter_work
     eval "set -- $patroni_files $pgbackrest_files"
     for file; do
-        [ -e "original$file" ] || { install -D -m 600 "$file" original.part && install -D -m 600 original.part "original$file"; }
+        [ -e "original$file" ] || { mkdir -p "original${file%/*}" && cat "$file" >original.part && mv original.part "original$file"; }
         sed -E "$(substitutions "$new" "$newconf"; bin_substitution)" "original$file" >edited
         # The file keeps its owner, its mode and any link to it.
         cmp -s edited "$file" || { cat edited >"$file" && printf '%s\n' "Changed the paths in $file."; }
     done
-    rm -f edited original.part
+    rm -f edited
 }
 
 check_paths() {
