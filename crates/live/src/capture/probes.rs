@@ -91,10 +91,14 @@ pub(super) async fn add(
     let ids = || asked.iter().map(|asked| &asked.id);
     let own = ids().filter(|id| is_own(id)).max_by_key(|id| Some(id.name.as_str()) == own_member);
     let member = file_name(own_member.unwrap_or("node"));
-    for (id, (index, probe)) in own.iter().flat_map(|id| std::iter::repeat(id).zip(wanted.local.iter().enumerate())) {
-        let path =
-            if probe.layer == ProbeLayer::Host { format!("host/{member}") } else { format!("tools/{member}-{index}") };
-        add(&id.cluster, path, probe);
+    // A cluster that is down has no member keys, and then only its hosts show anything.
+    let of_scope = clusters.iter().filter(|(_, it)| wanted.own_scope.as_ref() == Some(&it.name.scope));
+    let only_cluster = of_scope.clone().next().filter(|_| of_scope.count() == 1).map(|(cluster, _)| cluster);
+    if let Some(cluster) = own.map(|id| &id.cluster).or(only_cluster) {
+        for (index, probe) in wanted.local.iter().enumerate() {
+            let is_of_host = probe.layer == ProbeLayer::Host;
+            add(cluster, if is_of_host { format!("host/{member}") } else { format!("tools/{member}-{index}") }, probe);
+        }
     }
     if let Some((id, from)) = own.zip(own_member) {
         let tried = sql.iter().filter(|(other, probe)| {

@@ -12,17 +12,37 @@ use crate::host::{pgbackrest, programs, shell};
 
 /// The section `archive`. A member has it only if it archives with a command that is understood.
 pub(crate) fn section(node: &Node) -> SectionResult {
-    let parameters = Parameters::of(node)?;
-    let commands = parameters.archive_command().and_then(shell::commands).unwrap_or_default();
-    // Any other command that comes first may change the directory, the environment or the files.
-    let is_test = |words: &&Vec<String>| words.first().is_some_and(|it| ["test", "["].contains(&it.as_str()));
-    Ok(commands.iter().find(|words| !is_test(words)).and_then(|words| needs(node, words)).map(Value::from))
+    let words = archiver(&Parameters::of(node)?);
+    Ok(words.and_then(|words| needs(node, &words)).map(Value::from))
 }
 
-fn needs(node: &Node, words: &[String]) -> Option<Vec<Value>> {
+/// How this member runs pgBackRest, without a stanza and a command.
+pub(super) fn pgbackrest_command(node: &Node) -> Option<Vec<String>> {
+    let words = archiver(&Parameters::of(node).ok()?)?;
+    let (assignments, program, arguments) = parts(&words)?;
+    // A member that is down has no process with an environment.
+    let variables = variables(node, assignments).unwrap_or_else(|| assigned(assignments).collect());
+    (shell::program_name(program) == "pgbackrest").then(|| pgbackrest::command(program, arguments, &variables))
+}
+
+/// The words of the command in `archive_command` that does the work.
+fn archiver(parameters: &Parameters) -> Option<Vec<String>> {
+    let commands = parameters.archive_command().and_then(shell::commands)?;
+    // Any other command that comes first may change the directory, the environment or the files.
+    let is_test = |words: &Vec<String>| words.first().is_some_and(|it| ["test", "["].contains(&it.as_str()));
+    commands.into_iter().find(|words| !is_test(words))
+}
+
+/// The assignments before a program, the program, and its arguments.
+fn parts(words: &[String]) -> Option<(&[String], &String, &[String])> {
     let words = if shell::program_name(words.first()?) == "env" { &words[1..] } else { words };
     let (assignments, command) = words.split_at(words.iter().position(|word| !word.contains('='))?);
     let (program, arguments) = command.split_first()?;
+    Some((assignments, program, arguments))
+}
+
+fn needs(node: &Node, words: &[String]) -> Option<Vec<Value>> {
+    let (assignments, program, arguments) = parts(words)?;
     let entries = match shell::program_name(program) {
         "envdir" => {
             let path = node.data_dir.join(arguments.first().filter(|word| !word.starts_with('-'))?);
@@ -52,9 +72,12 @@ fn needs(node: &Node, words: &[String]) -> Option<Vec<Value>> {
 fn variables(node: &Node, assignments: &[String]) -> Option<Variables> {
     // A promotion does not restart the server, so the environment of the running one counts.
     let process = node.postmaster.as_ref().map(|it| it.process).or_else(|| node.process())?;
-    let assigned = assignments.iter().filter_map(|word| word.split_once('='));
-    let assigned = assigned.map(|(name, value)| (name.to_owned(), value.to_owned()));
-    Some(process.variables()?.into_iter().chain(assigned).collect())
+    Some(process.variables()?.into_iter().chain(assigned(assignments)).collect())
+}
+
+fn assigned(assignments: &[String]) -> impl Iterator<Item = (String, String)> {
+    let pairs = assignments.iter().filter_map(|word| word.split_once('='));
+    pairs.map(|(name, value)| (name.to_owned(), value.to_owned()))
 }
 
 fn wal_g_configuration(arguments: &[String]) -> Option<&str> {

@@ -82,6 +82,14 @@ pub(crate) fn needs(node: &Node, arguments: &[String], variables: &Variables) ->
     Some(entries)
 }
 
+/// The program in `archive_command`, and the options that lead it to its configuration. They may come from the environment.
+pub(crate) fn command(program: &str, arguments: &[String], variables: &Variables) -> Vec<String> {
+    let options = Options::of_command(arguments, variables);
+    let files = ["config", "config-path", "config-include-path"].into_iter();
+    let files = files.filter_map(|name| Some(format!("--{name}={}", options.get(name)?)));
+    [program.to_owned()].into_iter().chain(files).collect()
+}
+
 /// The main file, an entry for each file and directory that is read, and the files.
 fn configuration(node: &Node, options: &Options) -> (Option<PathBuf>, Vec<Value>, Vec<PathBuf>) {
     let path_of = |name| options.get(name).map(|path| node.data_dir.join(path));

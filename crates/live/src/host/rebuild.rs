@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use patrolint_formats::postgres_layout::{DataDirectories, bin_dirs};
 
+use crate::host::archive;
 use crate::host::disks::directories;
 use crate::host::node::{Node, SectionResult, list, read_text};
 use crate::host::path_files;
@@ -81,6 +82,7 @@ pub(crate) fn section(node: &Node) -> SectionResult {
         "bytes": BTreeMap::from_iter(measured.map(|(name, path)| (name, size(&path)))),
         "beside": place(node, &node.data_dir, &node.data_dir),
         "places": BTreeMap::from_iter(linked.map(|(name, path)| (name, place(node, &path, &path)))),
+        "pgbackrest": archive::pgbackrest_command(node),
         "files": path_files::files(node),
         "methods_naming_bin_dir": bin_dir.as_deref().map(|it| methods_naming(node, it)),
         "installations": Vec::from_iter(installations),

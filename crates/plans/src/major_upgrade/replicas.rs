@@ -41,7 +41,11 @@ impl UpgradeCheck<'_> {
     fn outlook(&self, member: &str, method: &str) -> MethodOutlook {
         let facts = &self.context.facts;
         let command = facts.configured(member, &[method, "command"]).unwrap_or(method);
-        let program = command.split_whitespace().next().unwrap_or_default();
+        // A capture can have masked the command.
+        let setting = format!("postgresql.{method}.command");
+        let on_host = self.context.of_host(member, "scripts").find(|entry| entry["what"] == setting);
+        let program =
+            on_host.and_then(|entry| entry["path"].as_str()).or(command.split_whitespace().next()).unwrap_or_default();
         let names_old_programs = texts(facts.host(member, "rebuild", "methods_naming_bin_dir")).any(|it| it == method);
         match program.rsplit('/').next() {
             _ if method == "basebackup" => MethodOutlook::Works,

@@ -125,7 +125,9 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
             add_rollback(report, is_for_screen, &mut out);
             add_host_functions(report, &mut out);
         }
-        if is_condensed && !steps.is_empty() {
+        if is_condensed && !steps.is_empty() && report.own_rebuild().is_some() {
+            out.paragraph(2, 2, "-v adds the commands on the hosts, and the rollback.");
+        } else if is_condensed && !steps.is_empty() {
             out.paragraph(2, 2, "-v adds the checks and rollbacks. -o plan.sh writes a script that runs them.");
         }
     }

@@ -202,6 +202,10 @@ impl<'a> RebuildFacts<'a> {
 
     /// The program and the options for its configuration in a member's `archive_command`, if that is known.
     fn pgbackrest_command(&self, name: &str) -> Option<Vec<String>> {
+        // A capture masks what may be a secret in the configuration, and the host also knows the environment.
+        if let Ok(command) = Vec::deserialize(self.host(name, "rebuild", "pgbackrest")) {
+            return Some(command);
+        }
         let command = self.archive_command(name)?;
         let program = command_words(command).find(|word| word.ends_with("/pgbackrest")).unwrap_or("pgbackrest");
         let files = ["--config", "--config-path", "--config-include-path"];

@@ -219,11 +219,12 @@ fn after_restore(rebuild: &Rebuild, restore: &Restore) -> Vec<String> {
         start_with(&restore.followers)
     ));
     let own = (restore.is_beside() || restore.copies_data).then_some(&rebuild.member);
-    for name in own.into_iter().chain(rebuild.other_leader().filter(|_| restore.leader_has_room)) {
-        let Some(layout) = rebuild.members.get(name) else { continue };
+    let keepers = own.into_iter().chain(rebuild.other_leader().filter(|_| restore.leader_has_room));
+    let keepers = Vec::from_iter(keepers.cloned());
+    if !keepers.is_empty() {
         tasks.push(format!(
-            "When you no longer need the old data on {name}, delete {}.{} and the folders that the links in it lead to.",
-            layout.known_directories().data_dir,
+            "When you no longer need the old data on {}, delete the folders whose names end with {}. They are beside or in the directories of the data, the WAL and the tablespaces.",
+            listed(&keepers),
             rebuild.name()
         ));
     }

@@ -14,12 +14,14 @@ from suites.rebuild_lab.ledger import TIMELINE, Ledger
 from suites.switchover_lab import services
 
 PATRONI, MAJORS = "4.1.5", (13, 15, 16, 17, 18)
+# PostgreSQL 19 needs a newer Patroni.
+NEWEST = "5.0.0", 19
 PGBACKREST = "pgbackrest --stanza=demo"
 
 
 def rerun_in_namespaces():
     """Installs the programs, and runs this script again in new namespaces. Returns its exit code."""
-    install((PATRONI, major) for major in (*MAJORS, 19))
+    install([*((PATRONI, major) for major in MAJORS), NEWEST])
     programs.pgbackrest()
     binary()
     return isolation.rerun(str(environment(PATRONI) / "bin" / "python"))
@@ -37,8 +39,8 @@ class Site(Stage):
     # The user that the desk logs in as, and the `--remote-command` for `init` if the default does not do.
     login, remote_command = "postgres", None
 
-    def __init__(self, major, beside=None):
-        super().__init__((PATRONI, major), 3, beside and beside.network)
+    def __init__(self, major, beside=None, patroni=PATRONI):
+        super().__init__((patroni, major), 3, beside and beside.network)
         self.major, self.desk, self.repository = major, None, self.shared / "repository"
         self.is_versioned = self.is_synchronous = self.has_config_dir = False
         self.misses = []

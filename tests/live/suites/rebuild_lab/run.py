@@ -17,7 +17,7 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 from harness.runner import Arguments, Miss, expect, report
 from suites.rebuild_lab import kills, on_debian, rehearsals, restore_blockers, restores, twin, upgrade_blockers, upgrades
 from suites.rebuild_lab.debian_site import DebianSite
-from suites.rebuild_lab.deployment import Site, prepare_namespaces, rerun_in_namespaces
+from suites.rebuild_lab.deployment import NEWEST, Site, prepare_namespaces, rerun_in_namespaces
 from suites.rebuild_lab.plans import Plan
 
 
@@ -73,7 +73,7 @@ SCENARIOS = {
 def new_site(name, major):
     if name.startswith("debian"):
         return DebianSite(major, gibibytes=2 if name == "debian-downtime" else None)
-    return Site(major)
+    return Site(major, patroni=NEWEST[0]) if name == "upgrade-to-19" else Site(major)
 
 
 def play(name, options):
