@@ -17,6 +17,8 @@ pub mod text;
 pub(crate) mod titles;
 pub mod words;
 
+use std::ops::RangeInclusive;
+
 use patrolint_decision::dcs_loss::has_majority;
 use patrolint_decision::simulation::Simulation;
 use patrolint_evidence::cluster_identity::{ClusterIdentity, IdentityFact};
@@ -271,8 +273,8 @@ impl Recorded {
         done.last().map_or(0, |(_, number)| number)
     }
 
-    /// Compares the cluster with the state after each step, from `done` on.
-    pub(crate) fn progress(&self, simulation: &Simulation, done: usize) -> Progress {
+    /// Compares the cluster with the state after each step. `possible` says how many of them can be done.
+    pub(crate) fn progress(&self, simulation: &Simulation, possible: RangeInclusive<usize>) -> Progress {
         let states: Vec<&Vec<Condition>> =
             [&self.before].into_iter().chain(self.steps.iter().map(|(_, after)| after)).collect();
         // An unknown time of start speaks neither for a step nor against it.
@@ -281,7 +283,7 @@ impl Recorded {
         let unmet = |step: usize| {
             states[step].iter().filter_map(|it| Some((it.clone(), it.unmet(simulation)?))).filter(differs)
         };
-        let (total, possible) = (self.steps.len(), done.min(self.steps.len())..states.len());
+        let total = self.steps.len();
         // Of states that fit, a later one counts only if it shows more than the earlier one does.
         let fewest = possible.clone().map(|step| unmet(step).count()).min().unwrap_or(0);
         let fitting: Vec<usize> = possible.filter(|step| unmet(*step).count() == fewest).collect();

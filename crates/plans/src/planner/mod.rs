@@ -30,7 +30,7 @@ use crate::plan::condition::{Aspect, Condition};
 use crate::plan::goal::Goal;
 use crate::plan::outcome::Outcome;
 use crate::plan::{COURSES, Plan, Progress, Recorded};
-use crate::planner::rebuild::{continue_rebuild, plan_restore, plan_upgrade, running_major};
+use crate::planner::rebuild::{continue_rebuild, most_steps_done, plan_restore, plan_upgrade, running_major};
 use crate::rebuild::request::UpgradeRequest;
 use crate::release::comparison::add_release_changes;
 use crate::script::deployment::Deployment;
@@ -178,8 +178,11 @@ pub fn check_plan(
     let may_be_stopped = recorded.steps.iter().any(|(action, _)| action.is_of_whole_cluster());
     let simulation = if may_be_stopped { analysis.stopped_simulation(0, &[]) } else { analysis.simulation(0, &[]) };
     let cluster = analysis.cluster()?;
-    let progress =
-        recorded.progress(&simulation?, done.max(recorded.done_by_reboots(|member| cluster.booted_at(member))));
+    let fewest = done.max(recorded.done_by_reboots(|member| cluster.booted_at(member)));
+    let most = recorded.rebuild.as_ref().and_then(|rebuild| most_steps_done(rebuild, cluster));
+    // Patroni writes the history a moment after the promotion, so what the user says counts more.
+    let most = most.filter(|most| fewest <= *most).unwrap_or(recorded.steps.len());
+    let progress = recorded.progress(&simulation?, fewest..=most);
     need_identity(analysis, &recorded.lasting_identity(&progress))?;
     let is_finished = 0 < progress.total && progress.done == progress.total && progress.differences.is_empty();
     let mut report = match &recorded.rebuild {

@@ -25,6 +25,7 @@ use crate::rebuild::Rebuild;
 use crate::rebuild::checks::RebuildContext;
 use crate::rebuild::facts::RebuildFacts;
 use crate::rebuild::request::{RestoreRequest, UpgradeRequest};
+use crate::restore::target::RestoreTarget;
 
 type Checked = Result<(Rebuild, Claims), Obstacle>;
 
@@ -77,6 +78,20 @@ pub(crate) fn plan_upgrade(
     };
     let coverage = Coverage::of(analysis.snapshot(), &[Premise::NoIncident, Premise::Streams]);
     rebuild_report(analysis, Goal::UpgradeMajor(request.clone()), checked, coverage)
+}
+
+/// How many steps of a restore can be done at most, if the timelines show that the restored data do not lead yet.
+///
+/// The members' states alone do not tell a restored cluster from one that has only switched over, or has kept its leader.
+pub(crate) fn most_steps_done(rebuild: &Rebuild, cluster: &ClusterSnapshot) -> Option<usize> {
+    let restore = rebuild.restore().filter(|restore| !restore.is_of_earlier_version)?;
+    let (before, now) = (restore.present_timeline?, cluster.leader_timeline()?);
+    let history = cluster.timeline_history();
+    let children = history.iter().skip(1).map(|line| line.timeline).chain([now]);
+    let has_new_restore = history.iter().zip(children).any(|(line, child)| line.is_restore && before < child);
+    // A restore to the end of the archive looks like any promotion.
+    let has_cut_over = has_new_restore || (restore.target == RestoreTarget::Latest && before < now);
+    if has_cut_over { None } else { rebuild.point_of_no_return() }
 }
 
 /// The rest of a saved plan. Its checks cannot be repeated, because they need the cluster as it was.

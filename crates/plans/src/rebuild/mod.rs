@@ -84,6 +84,8 @@ pub(crate) struct Restore {
     pub timeline: Option<u32>,
     /// The number of the timeline on which recovery ends.
     pub last_timeline: Option<u32>,
+    /// The timeline of the leader before the first step.
+    pub present_timeline: Option<u32>,
     /// The major version of PostgreSQL.
     pub major: Option<u8>,
     /// The size of the restored data.

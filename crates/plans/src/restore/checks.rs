@@ -85,6 +85,7 @@ impl RebuildContext<'_> {
             copies_data: keeper.is_none_or(|keeper| keeper == member),
             archives_first: matches!(archiver, Archiver::PgBackRest(_)) && keeper.is_some() && !is_failing && !is_off,
             followers: self.followers(),
+            present_timeline: cluster.leader_timeline().filter(|_| is_running),
             is_of_earlier_version: later_major.is_some(),
             patroni_roles: self.patroni_roles(member),
             is_subscriber: probe.is_some_and(|it| it.field("subscriptions", "enabled").as_u64() > Some(0)),

@@ -61,7 +61,8 @@ def damaged_backups(site, _):
     Plan(site, *arguments, moment.time).expect_early_stop("A tablespace was created between the backup and the target")
     expect(files and all(path.read_bytes() == data for path, data in files.items()), "the copy has written to the member's tablespace")
 
-    with open(leader.data / site.execute(leader, "SELECT pg_relation_filepath('late')"), "r+b") as table:
+    site.execute(leader, "CREATE TABLE damaged AS SELECT 1 AS it", "CHECKPOINT")
+    with open(leader.data / site.execute(leader, "SELECT pg_relation_filepath('damaged')"), "r+b") as table:
         table.seek(4000)
         table.write(b"damage")
     site.back_up()
@@ -178,8 +179,8 @@ def hang_up_in_each_step(site, plan, random):
     plan.rehearse()
 
 
-def hangups(site, random):
-    """hangs up in each step of both rehearsals, resumes them, and cuts over"""
+def hangups_of_restore(site, random):
+    """hangs up in each step of the rehearsal, resumes it, and cuts over"""
     site.open(versioned=True)
     site.spread_out()
     site.back_up()
@@ -189,7 +190,14 @@ def hangups(site, random):
     hang_up_in_each_step(site, plan, random)
     plan.finish()
     site.expect_health(site.major, settings, moment, timeline)
-    plan = Plan(site, "upgrade", "--to", release(site, 18))
+
+
+def hangups_of_upgrade(site, random):
+    """hangs up in each step of the rehearsal, resumes it, and upgrades"""
+    site.open()
+    site.back_up()
+    site.settle()
+    settings, plan = site.settings(), Plan(site, "upgrade", "--to", release(site, 18))
     hang_up_in_each_step(site, plan, random)
     expect(not any(member.runs_version(18) for member in site.members), "a scratch server still runs")
     plan.finish()

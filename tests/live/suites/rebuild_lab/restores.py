@@ -166,20 +166,14 @@ def no_room(site, random):
     site.lower("max_prepared_transactions", 0)
     first, second = random.sample(site.ledger.marks(4), 2)
     settings, timeline = site.settings(), site.timeline()
-
-    def plan_without_room(*arguments):
-        with site.ledger.turn:
-            for member in site.members:
-                member.leave_free(30)
-            plan = Plan(site, "restore", *arguments)
-            for member in site.members:
-                member.enlarge()
-        return plan
-
-    plan = plan_without_room("--to", first.time)
+    # A sparse file counts as data, and takes no space.
+    for member in site.members:
+        member.must(f"truncate --size 2G {member.data}/ballast")
+    plan = Plan(site, "restore", "--to", first.time)
     expect("cannot hold a copy" in " ".join(plan.outcome.stdout.split()), "the plan does not say that there is no room")
     expect(plan.execute("--cutover", inspect=lambda: "no").code != 0, "the script went on after the answer no")
     advice = next(step["drain"] for step in plan.json["steps"] if step["verb"] == "inspect")
     plan = Plan(site, "restore", "--to", second.time, *advice[advice.index("--candidate") : -1].split())
-    plan.finish(inspect=plan.look)
+    expect(plan.number_of("save-data"), "the plan would delete the last copy of the present data without asking")
+    plan.finish(inspect=plan.look, save_data=plan.look)
     site.expect_health(site.major, settings, second, timeline)

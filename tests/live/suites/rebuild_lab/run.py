@@ -54,7 +54,8 @@ SCENARIOS = {
     "restore-refusals": (restore_blockers.exclusive, 15),
     "restore-damaged": (rehearsals.damaged_backups, 15),
     "restore-own-settings": (rehearsals.own_settings, 15),
-    "hangups": (rehearsals.hangups, 15),
+    "restore-hangups": (rehearsals.hangups_of_restore, 15),
+    "upgrade-hangups": (rehearsals.hangups_of_upgrade, 15),
     "upgrade-refused": (rehearsals.refused_schemas, 17),
     "upgrade-to-19": (rehearsals.refused_role_setting, 15),
     "upgrade-link": (upgrades.link, 15),
@@ -118,6 +119,7 @@ def main():
         began = time.monotonic()
         misses = play(name, options)
         results.append((name, time.monotonic() - began, misses))
+        report(*results[-1])
     print(f"\nSeed {options.seed}")
     for result in results:
         report(*result)
