@@ -117,8 +117,9 @@ def newest_postgresql(major):
         unpack("sid", ["postgresql"], prefix, with_dependencies=True)
         unpack("experimental", [f"postgresql-{major}", f"postgresql-client-{major}", "libpq5"], prefix)
         loader = next(prefix.glob("usr/lib/*/ld-linux*"))
+        paths = "--set-interpreter", loader, "--force-rpath", "--set-rpath", loader.parent
         for program in programs.iterdir():
             if program.read_bytes().startswith(b"\x7fELF"):
-                subprocess.run(["patchelf", "--set-interpreter", loader, "--force-rpath", "--set-rpath", loader.parent, program], check=True)
+                subprocess.run(["patchelf", *paths, program], check=True)
         done.touch()
     return programs
