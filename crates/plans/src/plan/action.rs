@@ -158,6 +158,8 @@ pub enum Verb {
     SaveData,
     /// Promote its restored server, and stop it.
     Promote,
+    /// Make sure that the archive does not have the timeline of its restored data.
+    CheckTimeline,
     /// Delete what the rehearsal has left on it.
     Discard,
     /// Run initdb and `pg_upgrade --check` on it.

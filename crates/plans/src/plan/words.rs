@@ -225,6 +225,7 @@ pub(crate) fn action_in_unit(action: &Action, unit: &str) -> String {
         Verb::SetAside => format!("Set the old data of {subject} aside"),
         Verb::SaveData => format!("Save what you need of the old data of {subject}"),
         Verb::Promote => format!("Promote the restored server on {subject}, and stop it"),
+        Verb::CheckTimeline => format!("Check that the new timeline of {subject} is still unused"),
         Verb::Discard => format!("Delete what the plan has created on {subject}"),
         Verb::RehearseUpgrade => format!("Run pg_upgrade on a copy of the schema on {subject}, and start the result"),
         Verb::TryConfiguration => format!("Start the new version with the configuration of {subject}"),

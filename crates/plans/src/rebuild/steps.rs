@@ -113,6 +113,9 @@ impl Rebuild {
             |action: &Action| self.swaps_while_leader_runs() && self.other_leader() == Some(&action.subject);
         let (late, early): (Vec<_>, Vec<_>) = self.stops().chain(self.locks()).partition(stops_late);
         actions.extend(early.into_iter().chain(swap).chain(late));
+        // If the leader has restarted since the promotion of the copy, it has taken the same number for its next timeline.
+        let can_collide = self.swaps_while_leader_runs() && matches!(self.archiver, Archiver::PgBackRest(_));
+        actions.extend(can_collide.then(|| Verb::CheckTimeline.on(&self.member)));
         actions
     }
 

@@ -140,7 +140,7 @@ fn of_upgrade(rebuild: &Rebuild, upgrade: &Upgrade, action: &Action) -> Vec<Note
     match action.verb {
         Verb::RehearseUpgrade => vec![(
             NOTE,
-            "The copy has the default versions of the extensions, and no rows, slots or subscriptions. The step before has checked those."
+            "The copy has the default versions of the extensions, and no rows or slots. The step before has checked those."
                 .to_owned(),
         )],
         Verb::UpgradeData if upgrade.mode == TransferMode::Link => {

@@ -75,6 +75,23 @@ def roll_restore_back(site, random):
     site.expect_health(site.major, settings)
 
 
+def restart_leader_in_between(site, random):
+    """stops a cutover whose leader has taken the timeline of the promoted copy, and rolls it back"""
+    site.open()
+    site.back_up()
+    settings, leader = site.settings(), site.leader()
+    plan = Plan(site, "restore", "--to", random.choice(site.ledger.marks(4)).time)
+    plan.kill_in("swap-data")
+    leader.stop()
+    leader.start()
+    site.wait(leader.leads)
+    site.expect_archiving()
+    run = plan.go_on()
+    expect(run.code == 1 and "has begun timeline" in run.output, "the script would use a timeline twice")
+    plan.roll_back()
+    site.expect_health(site.major, settings)
+
+
 def killed_upgrade(site):
     """Returns the plan, and the dynamic configuration before it."""
     site.execute(site.leader(), MANY_TABLES)

@@ -50,6 +50,7 @@ SCENARIOS = {
     "restore-spread-out": (restores.spread_out, 16),
     "restore-killed": (kills.resume_restore, 15),
     "restore-killed-rollback": (kills.roll_restore_back, 15),
+    "restore-timeline": (kills.restart_leader_in_between, 15),
     "restore-blockers": (restore_blockers.run, 15),
     "restore-refusals": (restore_blockers.exclusive, 15),
     "restore-damaged": (rehearsals.damaged_backups, 15),

@@ -19,6 +19,7 @@ check_backup() {
     else
         save_roles
         save_settings
+        take_over_settings
     fi
 }
 
@@ -118,6 +119,15 @@ swap_data() {
     each_directory link_original
     each_directory delete_copy
     use_own_settings
+}
+
+check_timeline() {
+    enter_work
+    number=$(LC_ALL=C "$bin/pg_controldata" "$data" | sed -n "s/^Latest checkpoint's TimeLineID: *//p")
+    code=0
+    $pgbackrest --no-archive-async archive-get "$(printf %08X "$number").history" "$work/taken.history" || code=$?
+    [ "$code" -ne 0 ] || fail "The former leader has begun timeline $number too. Roll back, and plan again."
+    [ "$code" -eq 1 ]
 }
 
 set_aside() {
@@ -226,6 +236,16 @@ save_settings() {
     mkdir "$work/settings.part"
     [ ! -d "$data" ] || copy_own_files "$work/settings.part"
     mv "$work/settings.part" "$work/settings"
+}
+
+# take_over_settings: if an earlier plan has left a backup in the data directory, only that plan has the member's own files.
+take_over_settings() {
+    grep -qs '^# Written by patrolint' "$data/postgresql.conf" || [ -e "$data/backup_label" ] || [ -e "$data/backup.manifest" ] || return 0
+    for marker in "${work%/*/*}"/restore-*/"${work##*/}"/overwritten; do
+        [ -d "${marker%/*}/settings" ] || continue
+        rm -rf "$work/settings" "$work/own-parameters.conf"
+        find "${marker%/*}" -maxdepth 1 \( -name settings -o -name own-parameters.conf \) -exec cp -at "$work" {} +
+    done
 }
 
 # save_roles: writes the statements that give Patroni's roles the logins that they have now.

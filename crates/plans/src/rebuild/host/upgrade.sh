@@ -19,7 +19,7 @@ rehearse_upgrade() {
     old_isolation=$(isolation "$trial.old")
     [ "$major" -ge 15 ] || old_isolation="$old_isolation --stats_temp_directory=pg_stat_tmp"
     start_trial "$bin" "$trial.old" "$conf" "$old_isolation --hba_file='$work/pg_hba.conf' --fsync=off"
-    guarded need_room "$bin/pg_dumpall" -w --schema-only --no-tablespaces --no-subscriptions --no-role-passwords -f "$trial.old/dump.sql"
+    guarded need_room "$bin/pg_dumpall" -w --schema-only --no-tablespaces --no-role-passwords -f "$trial.old/dump.sql"
     # initdb has created that role already.
     grep -avxF -e "CREATE ROLE $install_user;" -e "CREATE ROLE \"$install_user\";" "$trial.old/dump.sql" >"$trial.old/schema.sql"
     guarded need_room "$bin/psql" -Xqw -h "$work" -p 50433 -U "$install_user" -d postgres -v ON_ERROR_STOP=1 -o /dev/null -f "$trial.old/schema.sql"
@@ -177,7 +177,9 @@ delete_new_cluster() {
 run_pg_upgrade() {
     from=$1 to=$2 old_options="--config-file='$conf/postgresql.conf' --hba_file='$work/pg_hba.conf' $3"
     shift 3
-    exec "$newbin/pg_upgrade" "$@" ${mode:+"$mode"} -b "$bin" -B "$newbin" -d "$from" -D "$to" -U "$install_user" -o "$old_options" -O "$parameters"
+    # pg_upgrade puts the options into double quotes for another shell.
+    new_options=$(printf %s "$parameters" | sed 's/["$`\\]/\\&/g')
+    exec "$newbin/pg_upgrade" "$@" ${mode:+"$mode"} -b "$bin" -B "$newbin" -d "$from" -D "$to" -U "$install_user" -o "$old_options" -O "$new_options"
 }
 
 # fail_with_logs_of NEW_DATA: pg_upgrade only names the files that have the reason.
