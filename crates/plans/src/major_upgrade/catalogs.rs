@@ -10,7 +10,7 @@ use patrolint_model::claim::Claim::{Configuration, Databases, Extensions};
 use patrolint_model::severity::Severity;
 
 /// Since this major, pg_upgrade keeps logical slots and the state of subscriptions.
-const KEEPS_LOGICAL_REPLICATION: u8 = 17;
+pub(super) const KEEPS_LOGICAL_REPLICATION: u8 = 17;
 
 /// Which upgrades a kind of object affects.
 #[derive(Clone, Copy)]
@@ -115,6 +115,11 @@ impl UpgradeCheck<'_> {
                 format!("the database {database} has a prepared transaction (xid {xid})"),
                 help,
             );
+        }
+        if context.facts.running(leader, "max_prepared_transactions").is_some_and(|limit| limit != "0") {
+            let message =
+                "pg_upgrade fails in the downtime if a transaction is prepared when the leader stops".to_owned();
+            self.checks.warn(Databases, message, "stop the applications that use two-phase commit before the cutover");
         }
         for slot in context.of_leader("slots").filter(|slot| slot["type"] == "logical" && slot["temporary"] != true) {
             self.check_slot(slot);

@@ -168,6 +168,8 @@ pub enum Verb {
     RehearseUpgrade,
     /// Start a scratch server of the new version with its configuration.
     TryConfiguration,
+    /// Repeat `pg_upgrade --check` on it.
+    CheckAgain,
     /// Run pg_upgrade on it.
     UpgradeData,
     /// Put its restored or upgraded data in place.

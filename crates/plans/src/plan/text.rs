@@ -69,7 +69,7 @@ pub fn document(report: &Report, detail: Detail, is_for_screen: bool) -> Documen
         outcome(report),
         notes(report),
         findings(report, deployment, detail),
-        concerns(report, is_condensed && assessment.is_good()),
+        concerns(report),
         site_losses(report),
         unknowns::check_rows(&report.coverage, detail),
     ]
@@ -337,13 +337,13 @@ fn findings(report: &Report, deployment: &Deployment, detail: Detail) -> Vec<Fie
     fields
 }
 
-/// The blockers and the warnings of a restore or a major upgrade. Beside a GO, a warning is only named.
-fn concerns(report: &Report, is_brief: bool) -> Vec<Field> {
+/// The blockers and the warnings of a restore or a major upgrade.
+fn concerns(report: &Report) -> Vec<Field> {
     let mut fields = Vec::new();
     for (title, severity) in [("Blocker", Severity::Error), ("Warning", Severity::Warning)] {
         for (_, problem) in report.claims.problems(severity) {
             fields.push((title, format!("{}.", problem.message.trim_end_matches('.'))));
-            fields.extend(problem.help.clone().filter(|_| !is_brief).map(|help| (FIX, help)));
+            fields.extend(problem.help.clone().map(|help| (FIX, help)));
         }
     }
     fields

@@ -234,6 +234,7 @@ pub(crate) fn action_in_unit(action: &Action, unit: &str) -> String {
         Verb::CheckPaths => format!("Check the paths in the configuration of {subject}"),
         Verb::ShutDown => format!("Stop the restored server on {subject}"),
         Verb::CheckUpgrade => format!("Create the new data directory on {subject}, and run pg_upgrade's checks"),
+        Verb::CheckAgain => format!("Repeat pg_upgrade's checks on {subject}"),
         Verb::UpgradeData => format!("Run pg_upgrade on {subject}"),
         Verb::SwapData => format!("Put the new data of {subject} in place"),
         Verb::Configure => "Change the remaining paths by hand".to_owned(),

@@ -93,6 +93,7 @@ impl RebuildContext<'_> {
         };
         self.check_members(&rebuild, checks);
         rebuild.others().for_each(|name| self.check_replica_methods(name, checks));
+        self.check_wal_directories(&rebuild, checks);
         if rebuild.archiver != Archiver::None {
             self.check_archiving(member, checks);
         }
@@ -168,6 +169,23 @@ impl RebuildContext<'_> {
             let message =
                 format!("{member} cannot be rebuilt, because the command of {} cannot run there", methods.join(", "));
             checks.block(Claim::Members, message, "install it, or add basebackup to create_replica_methods");
+        }
+    }
+
+    /// An upgrade can wait for the fix if the WAL would change its volume. A restore is urgent, and may end before the cutover.
+    fn check_wal_directories(&self, rebuild: &Rebuild, checks: &mut Claims) {
+        for (path, names) in rebuild.unkept_wal_dirs() {
+            let has_own_volume = names.iter().any(|name| self.facts.host(name, "disks", "wal")["same_as"] != "data");
+            let severity =
+                if has_own_volume && rebuild.restore().is_none() { Severity::Error } else { Severity::Warning };
+            let message =
+                format!("once rebuilt, {} would keep the WAL in the data directory instead of {path}", listed(&names));
+            checks.add(
+                Claim::Members,
+                severity,
+                message,
+                format!("add waldir: {path} to postgresql.basebackup there, and plan again"),
+            );
         }
     }
 

@@ -1,6 +1,7 @@
 //! What a restore and a major upgrade need to know: about each member: its paths, its settings and its archiver.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -12,8 +13,8 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_evidence::upkeep::Upkeep;
 use patrolint_formats::postgres_layout::DataDirectories;
 use patrolint_model::config::effective::{Section, Setting};
-use patrolint_model::syntax::tree;
 use patrolint_model::syntax::tree::Node;
+use patrolint_model::syntax::{python, tree};
 
 /// The members of a cluster, also those of which only a configuration or a name is left.
 pub(crate) struct RebuildFacts<'a> {
@@ -37,6 +38,9 @@ pub(crate) struct MemberLayout {
     /// The program pgbackrest and the options that name its configuration there. null: those of the plan's member.
     #[serde(default)]
     pub pgbackrest: Option<Vec<String>>,
+    /// Its WAL directory, if that is outside the data directory and a new copy from Patroni would not use it.
+    #[serde(default)]
+    pub unkept_wal_dir: Option<String>,
     /// The files that name its paths.
     #[serde(default)]
     pub files: ConfigurationFiles,
@@ -162,6 +166,7 @@ impl<'a> RebuildFacts<'a> {
                 .map(Into::into)
                 .collect(),
             pgbackrest: self.pgbackrest_command(name),
+            unkept_wal_dir: self.unkept_wal_dir(name).map(str::to_owned),
             files: ConfigurationFiles::deserialize(self.host(name, "rebuild", "files")).unwrap_or_default(),
         }
     }
@@ -194,6 +199,16 @@ impl<'a> RebuildFacts<'a> {
             Some(tree::Value::Sequence(methods)) => methods.iter().filter_map(Node::as_str).collect(),
             _ => Vec::new(),
         }
+    }
+
+    /// pg_basebackup puts the WAL into the data directory, unless Patroni gives it an option. That can be in a list or in a mapping.
+    fn unkept_wal_dir(&self, name: &str) -> Option<&str> {
+        let [data, wal] = ["data", "wal"].map(|directory| self.host(name, "disks", directory)["path"].as_str());
+        let is_linked = !Path::new(wal?).starts_with(data?);
+        let options = self.settings.get(name)?.at(&["postgresql", "basebackup"]).map(|it| python::str(&it.value()));
+        let has_option = options.is_some_and(|text| text.contains("waldir"));
+        let uses_basebackup = self.replica_methods(name).first().is_none_or(|method| *method == "basebackup");
+        wal.filter(|_| is_linked && uses_basebackup && !has_option)
     }
 
     fn archive_command(&self, name: &str) -> Option<&str> {

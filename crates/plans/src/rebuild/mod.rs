@@ -141,6 +141,8 @@ pub(crate) struct Upgrade {
     pub parameters: BTreeMap<String, String>,
     /// The parameters that Patroni sets now, and leaves out for the new version.
     pub dropped_parameters: Vec<String>,
+    /// Whether the cluster has subscriptions whose state pg_upgrade does not keep.
+    pub loses_subscriptions: bool,
     /// Whether a database has an extension, or that is not known.
     pub has_extensions: bool,
     /// The other files on the hosts that name a path that changes. The script does not edit them.
@@ -164,6 +166,17 @@ impl Rebuild {
     /// The former leader, unless it is the member that is restored or upgraded.
     pub fn other_leader(&self) -> Option<&String> {
         self.former_leader.as_ref().filter(|name| **name != self.member)
+    }
+
+    /// The WAL directories that would be unused after the plan, each with the members that have it.
+    pub fn unkept_wal_dirs(&self) -> BTreeMap<&str, Vec<String>> {
+        let mut directories = BTreeMap::<_, Vec<String>>::new();
+        for name in self.others() {
+            if let Some(path) = self.members.get(name).and_then(|layout| layout.unkept_wal_dir.as_deref()) {
+                directories.entry(path).or_default().push(name.clone());
+            }
+        }
+        directories
     }
 
     /// The choices of the restore, if it is one.

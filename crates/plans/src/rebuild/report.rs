@@ -145,8 +145,11 @@ impl Commands<'_> {
         let target = self.target_on_this_host();
         let file = format!("~/{}", quoted(&format!("dynamic-{}.yml", rebuild.tag)));
         let save = format!("[ -s {file} ] || (umask 077; {} >{file})", target.patronictl("show-config", ""));
-        let remove =
-            format!("printf '%s\\n' {} 'Yes I am aware' | {}", quoted(self.scope), target.patronictl("remove", ""));
+        let remove = format!(
+            "printf '%s\\n' {} 'Yes I am aware' | {} >/dev/null",
+            quoted(self.scope),
+            target.patronictl("remove", "")
+        );
         rebuild.has_configuration.then_some(save).into_iter().chain([remove]).collect()
     }
 }

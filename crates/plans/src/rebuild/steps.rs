@@ -147,6 +147,8 @@ impl Rebuild {
     fn upgrade(&self, upgrade: &Upgrade) -> Vec<Action> {
         let mut actions = vec![Verb::CheckUpgrade.on(&self.member), Verb::RehearseUpgrade.on(&self.member)];
         actions.extend(self.others().map(|name| Verb::TryConfiguration.on(name)));
+        // A rehearsal takes time, in which clients can prepare a transaction or create a table.
+        actions.push(Verb::CheckAgain.on(&self.member));
         actions.extend(self.stops().chain(self.locks()));
         actions.extend([Verb::UpgradeData.on(&self.member), Verb::SwapData.on(&self.member)]);
         actions.extend(self.edited_members().map(|name| Verb::EditPaths.on(name)));

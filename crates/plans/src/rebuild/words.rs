@@ -178,6 +178,12 @@ fn edits(rebuild: &Rebuild, upgrade: &Upgrade) -> Vec<String> {
         let members = Vec::from_iter(changes.iter().filter(|it| it.0 == *settings).map(|it| it.1.clone()));
         format!("In the section postgresql of Patroni's configuration on {}, set {settings}", listed(&members))
     }));
+    if !edits.is_empty() {
+        edits.push(
+            "A variable such as PATRONI_POSTGRESQL_BIN_DIR overrides the file, so change it too if Patroni has one."
+                .to_owned(),
+        );
+    }
     let files = Vec::from_iter(upgrade.files_to_edit.iter().filter(|file| is_read_at_start(file)).cloned());
     if !files.is_empty() {
         edits.push(format!(
@@ -200,6 +206,12 @@ pub(crate) fn afterwards(rebuild: &Rebuild) -> Vec<String> {
         RebuildWork::Restore(restore) => after_restore(rebuild, restore),
         RebuildWork::Upgrade(upgrade) => after_upgrade(rebuild, upgrade),
     };
+    tasks.extend(rebuild.unkept_wal_dirs().into_iter().map(|(path, names)| {
+        format!(
+            "On {}, stop Patroni, move pg_wal back to {path}, and link it. Do that on one replica at a time.",
+            listed(&names)
+        )
+    }));
     tasks.extend(rebuild.other_repositories.iter().map(|number| {
         format!("Take a full backup with --repo={number}, because the plan has taken one only in the first repository.")
     }));
@@ -237,6 +249,9 @@ fn after_upgrade(rebuild: &Rebuild, upgrade: &Upgrade) -> Vec<String> {
     if upgrade.has_extensions {
         let file = format!("~postgres/{}/update_extensions.sql", work_folder(rebuild, member));
         tasks.push(format!("Update the extensions. If pg_upgrade has written {file} on {member}, run it with psql."));
+    }
+    if upgrade.loses_subscriptions {
+        tasks.push("Enable each subscription, and refresh its publication with copy_data = false.".to_owned());
     }
     if upgrade.shrinks_lock_table() {
         tasks.push("Double max_locks_per_transaction, if you have not done so, and restart the members.".to_owned());

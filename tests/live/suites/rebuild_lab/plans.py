@@ -100,11 +100,11 @@ class Plan:
         self.has_begun = True
         return run
 
-    def expect_early_stop(self, reason):
+    def expect_early_stop(self, reason, **options):
         """Even with --cutover, the script has to stop with this reason before any member does."""
         self.expect_verdict("go", 0)
         with undisturbed(self.site):
-            run = self.execute("--cutover")
+            run = self.execute("--cutover", **options)
             expect(run.code == 1 and re.search(reason, run.output), f"the script did not stop because of {reason}")
             self.roll_back()
 

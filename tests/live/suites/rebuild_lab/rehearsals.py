@@ -126,13 +126,31 @@ def refused_schemas(site, _):
     expect_refusal(site, "pg_clonecluster keeps using PostgreSQL 17", *arguments)
     replica.reload({"postgresql.create_replica_method": None})
 
-    site.execute(leader, *(SUBSCRIPTION.format(number) for number in range(11)))
+    site.execute(leader, "CREATE EXTENSION pg_trgm", *(SUBSCRIPTION.format(number) for number in range(11)))
     Plan(site, *arguments).expect_early_stop("max_active_replication_origins")
     site.parameters(max_active_replication_origins=20)
     settings = site.settings()
     Plan(site, *arguments).finish()
     site.follow(18)
     site.expect_health(18, settings)
+
+
+def late_changes(site, _):
+    """stops an upgrade at a transaction that is prepared during the rehearsal, and names a WAL directory that a rebuild would drop"""
+    site.open(versioned=True, max_prepared_transactions=5)
+    site.spread_out()
+    site.back_up()
+    leader, replica = site.leader(), site.replicas()[0]
+    replica.reload({"postgresql.basebackup": {"checkpoint": "fast"}})
+    plan = Plan(site, "upgrade", "--to", release(site, 18))
+    warnings = [warning for warning in plan.json["warnings"] if "would keep the WAL" in warning]
+    expect(len(warnings) == 1 and f"rebuilt, {replica.name} would" in warnings[0], f"the warnings on the WAL are {warnings}")
+
+    def prepare_late(output):
+        if plan.number_of("try-configuration") in steps_begun(output) and not leader.sql("TABLE pg_prepared_xacts"):
+            site.execute(leader, "BEGIN; INSERT INTO orders VALUES (1); PREPARE TRANSACTION 'late'")
+
+    plan.expect_early_stop("contains prepared transactions", kill_when=prepare_late)
 
 
 def refused_role_setting(site, _):

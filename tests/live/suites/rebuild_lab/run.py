@@ -58,6 +58,7 @@ SCENARIOS = {
     "restore-hangups": (rehearsals.hangups_of_restore, 15),
     "upgrade-hangups": (rehearsals.hangups_of_upgrade, 15),
     "upgrade-refused": (rehearsals.refused_schemas, 17),
+    "upgrade-late": (rehearsals.late_changes, 15),
     "upgrade-to-19": (rehearsals.refused_role_setting, 15),
     "upgrade-link": (upgrades.link, 15),
     "upgrade-copy": (upgrades.copy, 13),

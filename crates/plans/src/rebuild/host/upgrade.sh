@@ -25,7 +25,8 @@ rehearse_upgrade() {
     guarded need_room "$bin/psql" -Xqw -h "$work" -p 50433 -U "$install_user" -d postgres -v ON_ERROR_STOP=1 -o /dev/null -f "$trial.old/schema.sql"
     stop_server "$bin" "$trial.old" fast
     create_trial_cluster
-    guarded need_room run_pg_upgrade "$trial.old" "$trial" "$old_isolation" --jobs 4 || fail_with_logs_of "$trial"
+    guarded need_room run_pg_upgrade "$trial.old" "$trial" "$old_isolation" --jobs 4 >trial.out || fail_with_logs_of "$trial" trial.out
+    echo 'pg_upgrade has upgraded the copy of the schema.'
     start_with_own_settings
     rm -f delete_old_cluster.sh update_extensions.sql
 }
@@ -36,6 +37,11 @@ try_configuration() {
     create_trial_cluster
     start_with_own_settings
     "$newbin/pg_basebackup" --version
+}
+
+check_again() {
+    enter_work
+    run_pg_upgrade "$data" "$new.new" '' --check
 }
 
 lock_data() {
@@ -70,6 +76,7 @@ upgrade_data() {
     (run_pg_upgrade "$data" "$new.new" '' --jobs 4) || fail_with_logs_of "$new.new"
     # That script would delete the path of the old data, where the new ones may be by then.
     rm -f delete_old_cluster.sh
+    echo 'The script delete_old_cluster.sh was removed. The last step says what to delete.'
     cp "$new.new/global/pg_control" upgraded
 }
 
@@ -182,11 +189,12 @@ run_pg_upgrade() {
     exec "$newbin/pg_upgrade" "$@" ${mode:+"$mode"} -b "$bin" -B "$newbin" -d "$from" -D "$to" -U "$install_user" -o "$old_options" -O "$new_options"
 }
 
-# fail_with_logs_of NEW_DATA: pg_upgrade only names the files that have the reason.
+# fail_with_logs_of NEW_DATA [OUTPUT]: pg_upgrade only names the files that have the reason.
 fail_with_logs_of() {
     [ ! -d "$1/pg_upgrade_output.d" ] || cp -aT "$1/pg_upgrade_output.d" "$work/pg_upgrade_output.d"
-    find "$work" -newer "$work/pg_hba.conf" \( -name 'pg_upgrade*.log' -exec grep -ahE -A2 'ERROR:|FATAL:' {} + -o -name '*.txt' -exec head {} + \) |
-        head -n 30 >&2
+    [ -z "${2:-}" ] || grep -v -e ' ok$' -e "$1" "$2" | tail -n 12 >&2
+    find "$work" -newer "$work/pg_hba.conf" \( -name 'pg_upgrade*.log' -exec grep -ahE 'ERROR:|FATAL:|^Command was' {} + -o -name '*.txt' -exec head {} + \) |
+        grep -v 'terminating connection' | head -n 20 >&2
     fail "pg_upgrade has failed. Its logs are in $work."
 }
 
