@@ -113,8 +113,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     };
     arguments.options.answer(input, input.load()?, |analysis| {
         let mut report = check_plan(analysis, &recorded, arguments.done.unwrap_or(0)).map_err(failure)?;
-        // The downtime of a stopped cluster has not ended.
-        let began = recorded.start.as_ref().and_then(|start| start.time).filter(|_| !recorded.leaves_cluster_stopped());
+        let began = recorded.start.as_ref().and_then(|start| start.time).filter(|_| recorded.has_measurable_downtime());
         if let Some((outcome, began)) = report.outcome.as_mut().zip(began) {
             outcome.downtime = downtime(input, began);
         }

@@ -214,8 +214,8 @@ fn a_plan_fits_one_screen_and_says_that_it_is_not_rehearsed() {
 #[test]
 fn a_plan_that_is_no_go_has_steps_only_with_verbose() {
     let arguments = ["plan", "upgrade", "--to", "17.2", "fixtures/status/healthy"];
-    assert!(!finish(&mut program(&arguments)).exits(3).stdout.contains("pg_upgrade"));
-    assert!(finish(program(&arguments).arg("-v")).exits(3).stdout.contains("pg_upgrade"));
+    assert!(!finish(&mut program(&arguments)).exits(3).stdout.contains("Stop"));
+    assert!(finish(program(&arguments).arg("-v")).exits(3).stdout.contains("Stop Patroni on pg1"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use patrolint_model::claim::Claim::{Configuration, Databases, Extensions};
 use patrolint_model::severity::Severity;
 
 /// Since this major, pg_upgrade keeps logical slots and the state of subscriptions.
-pub(super) const KEEPS_LOGICAL_REPLICATION: u8 = 17;
+const KEEPS_LOGICAL_REPLICATION: u8 = 17;
 
 /// Which upgrades a kind of object affects.
 #[derive(Clone, Copy)]
@@ -124,6 +124,11 @@ impl UpgradeCheck<'_> {
         for slot in context.of_leader("slots").filter(|slot| slot["type"] == "logical" && slot["temporary"] != true) {
             self.check_slot(slot);
         }
+    }
+
+    pub(super) fn loses_subscriptions(&self) -> bool {
+        let mut objects = self.fact("objects").as_array().into_iter().flatten();
+        self.old < KEEPS_LOGICAL_REPLICATION && objects.any(|found| found["kind"] == "subscription")
     }
 
     pub(super) fn unread_catalogs(&self) -> Option<String> {

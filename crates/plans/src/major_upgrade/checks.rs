@@ -17,7 +17,6 @@ use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::syntax::{python, tree};
 
-use crate::major_upgrade::catalogs::KEEPS_LOGICAL_REPLICATION;
 use crate::rebuild::checks::{RebuildContext, texts};
 use crate::rebuild::facts::Archiver;
 use crate::rebuild::request::{TransferMode, UpgradeRequest};
@@ -117,11 +116,7 @@ impl RebuildContext<'_> {
             initdb: check.initdb_options(),
             parameters: check.parameters_of_new_server(),
             dropped_parameters: check.dropped_parameters(),
-            loses_subscriptions: old < KEEPS_LOGICAL_REPLICATION
-                && check
-                    .fact("objects")
-                    .as_array()
-                    .is_some_and(|all| all.iter().any(|it| it["kind"] == "subscription")),
+            loses_subscriptions: check.loses_subscriptions(),
             has_extensions: check.unread_catalogs().is_some() || self.of_leader("extensions").next().is_some(),
             files_to_edit: check.files_to_edit(),
             followers: self.followers(),

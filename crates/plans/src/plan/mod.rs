@@ -250,8 +250,14 @@ impl Recorded {
         }
     }
 
+    /// Whether the logs can show how long its clients were down. The downtime of a stopped cluster has not ended, and
+    /// pg_upgrade starts servers that look in the logs like the cluster's return.
+    pub fn has_measurable_downtime(&self) -> bool {
+        !self.leaves_cluster_stopped() && self.rebuild.as_ref().is_none_or(|rebuild| rebuild.restore().is_some())
+    }
+
     /// Whether its last step stops the whole cluster.
-    pub fn leaves_cluster_stopped(&self) -> bool {
+    pub(crate) fn leaves_cluster_stopped(&self) -> bool {
         self.steps.last().is_some_and(|(action, _)| action.verb == Verb::Stop && action.is_of_whole_cluster())
     }
 

@@ -12,7 +12,8 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_evidence::upkeep::Upkeep;
 use patrolint_formats::postgres_layout::DataDirectories;
-use patrolint_model::config::effective::{Section, Setting};
+use patrolint_model::behaviour::Behaviours;
+use patrolint_model::config::effective::{Section, Setting, dynamic_alone};
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::syntax::{python, tree};
 
@@ -116,8 +117,10 @@ impl<'a> RebuildFacts<'a> {
         let files = nodes(snapshot, given);
         let settings_of = |name: &String| {
             let own = files.iter().find(|node| node.name.as_ref() == Some(name)).and_then(|node| node.effective().ok());
-            let effective = own.or_else(|| NodeConfiguration::of_member(cluster, name, given).effective().ok());
-            (name.clone(), effective.map(|it| it.settings).unwrap_or_default())
+            let member = NodeConfiguration::of_member(cluster, name, given);
+            let effective =
+                own.unwrap_or_else(|| dynamic_alone(member.dynamic, member.version, Behaviours::of(member.version)));
+            (name.clone(), effective.settings)
         };
         let settings = BTreeMap::from_iter(names.into_iter().map(settings_of));
         let mut facts = Self { cluster, settings, layouts: BTreeMap::new() };
