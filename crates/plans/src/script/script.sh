@@ -147,6 +147,7 @@ check_cutover_option() {
         [ -z "$cutover" ] || refuse 'This plan has no cutover. Leave out --cutover.'
     elif [ -n "$execute" ] && [ -z "$cutover" ]; then
         [ "$cutover_step" -gt 1 ] || refuse 'This plan has no rehearsal. To stop the cluster and replace its data, add --cutover.'
+        # --from names a step of the cutover, or an earlier run has begun one. A finished rehearsal only prints its summary again.
         if [ "$from" -gt "$cutover_step" ] || [ "$from:$unrecorded" = "$cutover_step: --from $from" ] || [ "${reached:-0}" -ge "$cutover_step" ]; then
             refuse "The cutover begins with step $cutover_step. To go on with it, add --cutover."
         fi
