@@ -52,9 +52,11 @@ impl Survey {
         diagnosis.has_timeline = true;
         let has_incidents = !diagnosis.diagnosis.incidents.is_empty();
         let has_own_gaps = diagnosis.has_unexplained_input() || !diagnosis.diagnosis.material.gaps().is_empty();
+        let has_observed_history =
+            diagnosis.present.is_some() && !diagnosis.diagnosis.material.timeline.events.is_empty();
         Self {
             analysis: (!has_incidents || !analysis.snapshot().has_no_facts()).then_some(analysis),
-            diagnosis: (has_incidents || has_own_gaps).then_some(diagnosis),
+            diagnosis: (has_incidents || has_own_gaps || has_observed_history).then_some(diagnosis),
         }
     }
 

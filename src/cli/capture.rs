@@ -1,17 +1,20 @@
 //! `patrolint capture`
 
 use std::io::{self, IsTerminal, Write};
+use std::time::Duration;
 
 use clap::Args;
 
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_evidence::saved_output;
 use patrolint_formats::input;
-use patrolint_live::capture::{Picture, bundle};
+use patrolint_live::capture::{Picture, SavedMembers, bundle};
+use patrolint_live::client::deadline::Deadline;
 use patrolint_logs::options::TimeBound;
 
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_options::OnlineOptions;
+use crate::cli::seconds::seconds;
 use crate::cli::ticket_options::Access;
 use crate::cli::{Failure, files};
 
@@ -42,6 +45,19 @@ pub struct Arguments {
     /// A time such as '2026-11-23 02:59' works too. With etcd, the earlier values of the keys are also included.
     #[arg(long, value_name = "TIME", help_heading = "Live cluster")]
     since: Option<TimeBound>,
+
+    /// How long the patrolint that has started this one waits
+    #[arg(long, hide = true, value_name = "SECONDS", value_parser = seconds)]
+    time_limit: Option<Duration>,
+
+    /// The REST API of a member that its site.yml has
+    #[arg(long, hide = true, value_name = "MEMBER=URL", value_parser = member_and_url)]
+    saved_api: Vec<(String, String)>,
+}
+
+fn member_and_url(text: &str) -> Result<(String, String), &'static str> {
+    let (member, url) = text.rsplit_once('=').ok_or("expected MEMBER=URL")?;
+    Ok((member.to_owned(), url.to_owned()))
 }
 
 /// Takes a picture and writes it.
@@ -51,12 +67,16 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             Failure::new("a capture is binary and cannot be printed on a terminal").with_help("name a file with -o")
         );
     }
-    let access = Access {
-        online: &arguments.online,
-        configuration: &arguments.configuration,
-        scope: arguments.scope.as_deref(),
-    };
-    let mut picture = arguments.online.hosts.collect(&access, arguments.since)?;
+    let mut online = arguments.online.clone();
+    if let Some(limit) = arguments.time_limit {
+        online.deadline = Deadline::after(limit);
+    }
+    if !arguments.saved_api.is_empty() {
+        online.found_members =
+            Some(SavedMembers { apis: arguments.saved_api.iter().cloned().collect(), ..SavedMembers::default() });
+    }
+    let access = Access { online: &online, configuration: &arguments.configuration, scope: arguments.scope.as_deref() };
+    let mut picture = access.collect(arguments.since)?;
     if let Some(folder) = &arguments.include_logs {
         let mut logs = input::files::read_available(std::slice::from_ref(folder))?;
         saved_output::remove(&mut logs);

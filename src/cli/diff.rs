@@ -236,7 +236,9 @@ impl Arguments {
         Ok(InputOptions {
             logs_since: None,
             #[cfg(feature = "online")]
-            explains_failures: false,
+            reads_recent_logs: false,
+            #[cfg(feature = "online")]
+            time_limit: None,
             paths: before.map(str::to_owned).into_iter().collect(),
             choice: self.choice.clone(),
             set: Default::default(),

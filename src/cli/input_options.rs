@@ -3,9 +3,13 @@
 use std::str::FromStr;
 #[cfg(feature = "online")]
 use std::sync::{Arc, OnceLock};
+#[cfg(feature = "online")]
+use std::time::Duration;
 
 use clap::Args;
 
+#[cfg(feature = "online")]
+use crate::cli::collection::{self, Collection, DEFAULT_SINCE, Purpose};
 use crate::cli::configuration_options::{ConfigurationOptions, yield_to_own_file};
 use crate::cli::online_hint::OnlineHint;
 #[cfg(feature = "online")]
@@ -16,10 +20,10 @@ use crate::cli::selection::Selection;
 use crate::cli::site;
 #[cfg(feature = "online")]
 use crate::cli::sql_options::new_mark_key;
-#[cfg(feature = "online")]
-use crate::cli::ticket_options::{Access, DEFAULT_SINCE, add_recent_logs};
 use patrolint_answer::monitoring::{Labels, group_label};
 use patrolint_answer::phrase::counted;
+#[cfg(feature = "online")]
+use patrolint_answer::phrase::listed;
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_evidence::assemble::{LoadOptions, SnapshotError};
 use patrolint_evidence::assumed::Assumed;
@@ -28,16 +32,14 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Skipped, Snapshot};
 use patrolint_formats::forms::problem::{DocumentError, Problem};
 use patrolint_formats::input::files::Entries;
 use patrolint_formats::input::{RawFile, Unread, files};
-#[cfg(feature = "online")]
-use patrolint_incidents::loading;
-#[cfg(feature = "online")]
-use patrolint_lint::analysis::File;
 use patrolint_lint::analysis::{AnalysisError, Options, assume};
 use patrolint_lint::expression::joined;
 #[cfg(feature = "online")]
+use patrolint_live::capture::Scale;
+#[cfg(feature = "online")]
 use patrolint_live::capture::proxy::Proxy;
 #[cfg(feature = "online")]
-use patrolint_live::capture::{Picture, Scale};
+use patrolint_live::client::deadline::Deadline;
 use patrolint_logs::options::{LogOptions, TimeBound};
 use patrolint_model::bounds::{Budget, DEFAULT_MEMORY_MIB};
 use patrolint_model::postgresql::version::PostgresVersion;
@@ -82,10 +84,15 @@ pub struct InputOptions {
     #[arg(skip)]
     pub logs_since: Option<TimeBound>,
 
-    /// Whether the logs of a live cluster are read if something has failed.
+    /// Whether the recent logs of a live cluster are read, because they can show what its state does not.
     #[cfg(feature = "online")]
     #[arg(skip)]
-    pub explains_failures: bool,
+    pub reads_recent_logs: bool,
+
+    /// How long a live cluster is read at most, whatever hangs.
+    #[cfg(feature = "online")]
+    #[arg(skip)]
+    pub time_limit: Option<Duration>,
 
     /// The configuration of this machine, once it was looked for.
     #[cfg(feature = "online")]
@@ -378,28 +385,7 @@ impl InputOptions {
     pub(super) fn live_files(&self) -> Result<Option<Vec<RawFile>>, Failure> {
         #[cfg(feature = "online")]
         if self.online.is_asked() {
-            let mut online = self.online.clone();
-            online.sql.mark_key = online.hosts.ssh.then(new_mark_key);
-            let mut target =
-                online.target(self.node_configuration()?, self.choice.scope.as_deref(), Scale::Verdicts)?;
-            // A file that was only found in a directory must not choose where patrolint connects.
-            target.probes.proxies.extend(self.paths.iter().filter_map(|path| Proxy::of_file(path)));
-            let mut picture = OnlineOptions::read_and_warn(&target)?;
-            if online.hosts.ssh {
-                online.hosts.add_hosts(&mut picture, &online, &target);
-            } else {
-                site::suggest(&picture, &target);
-            }
-            let has_failure = |picture: &Picture| {
-                let files = picture.files.iter().cloned().map(File);
-                loading::load(files, self.resolved_choice().options(Given::default()))
-                    .is_ok_and(|it| patrolint_incidents::status::questions::has_failure(&it))
-            };
-            if self.logs_since.is_some() || self.explains_failures && has_failure(&picture) {
-                let access = Access { online: &online, configuration: self.node_configuration()?, scope: None };
-                add_recent_logs(&mut picture, &access, &target, self.logs_since.unwrap_or(DEFAULT_SINCE))?;
-            }
-            return Ok(Some(picture.files));
+            return self.read_in_time().map(Some);
         }
         #[cfg(feature = "online")]
         self.online.sql.live_option().map_or(Ok(()), |option| self.need_online(option))?;
@@ -408,6 +394,37 @@ impl InputOptions {
         } else {
             Ok(None)
         }
+    }
+
+    /// Each request ends before the time limit. A call that hangs in the kernel does not, so the whole reading is bounded, too.
+    #[cfg(feature = "online")]
+    fn read_in_time(&self) -> Result<Vec<RawFile>, Failure> {
+        let limit = self.time_limit.filter(|limit| !self.online.needs_more_time(*limit));
+        let end = limit.map(Deadline::after).unwrap_or_default();
+        let mut input = self.clone();
+        input.online.deadline = end.earlier_by(Duration::from_secs(1));
+        end.bound_blocking(move || input.read_live()).unwrap_or_else(|| {
+            let subjects = self.online.waits.subjects();
+            let awaited = if subjects.is_empty() { "this host".to_owned() } else { listed(&subjects) };
+            Err(Failure::unjudged(format!("the cluster was not read in time, because no answer came from {awaited}")))
+        })
+    }
+
+    #[cfg(feature = "online")]
+    fn read_live(&self) -> Result<Vec<RawFile>, Failure> {
+        let (mut online, configuration) = (self.online.clone(), self.node_configuration()?);
+        online.sql.mark_key = online.hosts.ssh.then(new_mark_key);
+        let mut target = online.target(configuration, self.choice.scope.as_deref(), Scale::Verdicts)?;
+        // A file that was only found in a directory must not choose where patrolint connects.
+        target.probes.proxies.extend(self.paths.iter().filter_map(|path| Proxy::of_file(path)));
+        let recent = (self.reads_recent_logs && !online.all_scopes).then_some(DEFAULT_SINCE);
+        let period = self.logs_since.or(recent).map(collection::period).transpose()?;
+        let picture =
+            Collection { online: &online, configuration, target: &target, period, purpose: Purpose::Answer }.read()?;
+        if !online.hosts.ssh {
+            site::suggest(&picture, &target);
+        }
+        Ok(picture.files)
     }
 
     /// A piece of a fleet: these files, or those at this path.

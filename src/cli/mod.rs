@@ -5,6 +5,8 @@ mod baseline;
 #[cfg(feature = "online")]
 mod capture;
 mod check;
+#[cfg(feature = "online")]
+mod collection;
 mod completions;
 mod configuration_options;
 mod debug_log;
@@ -53,6 +55,8 @@ mod settings_options;
 mod show;
 #[cfg(feature = "online")]
 mod site;
+#[cfg(feature = "online")]
+mod spinner;
 mod sql;
 #[cfg(feature = "online")]
 mod sql_options;

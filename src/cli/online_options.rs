@@ -1,21 +1,26 @@
 //! Looking at a live cluster.
 
-use std::collections::BTreeMap;
-use std::sync::Once;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use clap::Args;
-use indicatif::{ProgressBar, ProgressStyle};
 
-use patrolint_live::capture::{CaptureError, Picture, Progress, Scale, Target, take};
+use patrolint_live::capture::log_excerpt::Period;
+use patrolint_live::capture::sent_binary::SentBinary;
+use patrolint_live::capture::visit::{MAX_ARCHIVE_BYTES, Visit};
+use patrolint_live::capture::waiting::Waits;
+use patrolint_live::capture::{SavedMembers, Scale, Target};
 use patrolint_live::client::address::{Address, without_login};
-use patrolint_live::client::settings::{Dcs, Limits, Tls};
+use patrolint_live::client::deadline::{Deadline, TimeLimit};
+use patrolint_live::client::settings::{Dcs, Limits};
+use patrolint_live::client::ssh::Ssh;
 use patrolint_live::connection::consul_variables;
 use patrolint_live::{client, connection};
 
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::kubernetes_options::KubernetesOptions;
 use crate::cli::seconds::{changed_option, seconds};
+use crate::cli::site::ClusterOptions;
 use crate::cli::sql_options::SqlOptions;
 use crate::cli::ssh_options::SshOptions;
 use crate::cli::{Failure, site};
@@ -79,6 +84,22 @@ pub struct OnlineOptions {
     #[arg(long, hide = true)]
     pub from_site: bool,
 
+    /// The cluster is read on the hosts of the members that site.yml has
+    #[arg(long, hide = true, requires = "ssh")]
+    pub through_members: bool,
+
+    /// The members, if they do not come from `site.yml`.
+    #[arg(skip)]
+    pub found_members: Option<SavedMembers>,
+
+    /// When the last request ends, whatever hangs.
+    #[arg(skip)]
+    pub deadline: Deadline,
+
+    /// What the run is waiting for.
+    #[arg(skip)]
+    pub waits: Arc<Waits>,
+
     /// Whether the command is meant for a cluster whose keys may have been removed.
     #[arg(skip)]
     pub expects_empty_dcs: bool,
@@ -105,6 +126,7 @@ impl OnlineOptions {
     pub(super) fn access_words(&self) -> Vec<String> {
         let words = [
             self.member_url.as_deref().map(|url| format!("--member-url={}", without_login(url))),
+            self.through_members.then(|| "--through-members".to_owned()),
             self.insecure.then(|| "--insecure".to_owned()),
             self.grpc.then(|| "--grpc".to_owned()),
             changed_option("dcs-timeout", self.dcs_timeout, DCS_TIMEOUT),
@@ -121,55 +143,51 @@ impl OnlineOptions {
         Some(format!("{}/{namespace}", &url[..host_end]))
     }
 
-    /// The members that `init` has seen, with their hosts. Another way in can lead to another cluster of the same name, so it has none.
-    pub(super) fn saved_hosts(&self, scope: Option<&str>) -> Result<BTreeMap<String, String>, Failure> {
-        match scope.filter(|_| self.from_site) {
-            Some(scope) => Ok(site::options(scope)?.members),
-            None => Ok(BTreeMap::new()),
+    /// The members that `init` has seen. Another way in can lead to another cluster of the same name, so it has none.
+    pub(super) fn saved_members(&self, scope: Option<&str>) -> Result<SavedMembers, Failure> {
+        match (&self.found_members, scope.filter(|_| self.from_site || self.through_members)) {
+            (Some(members), _) => Ok(members.clone()),
+            (None, Some(scope)) => {
+                let ClusterOptions { members, apis, removed, .. } = site::options(scope)?;
+                Ok(SavedMembers { hosts: members, apis, removed })
+            }
+            (None, None) => Ok(SavedMembers::default()),
         }
     }
 
     /// Whether these options lead to a cluster without a configuration.
     pub(super) fn has_address(&self) -> bool {
-        self.dcs.is_some() || self.kubernetes.namespace.is_some()
+        self.dcs.is_some() || self.kubernetes.namespace.is_some() || self.through_members
     }
 
-    /// Takes a snapshot of the cluster, and reports failures on standard error.
+    /// Whether the user has raised a timeout, and so wants to wait for a slow cluster.
+    pub(super) fn needs_more_time(&self, limit: Duration) -> bool {
+        let is_raised = |timeout, usual| seconds(usual).is_ok_and(|usual| usual < timeout);
+        is_raised(self.dcs_timeout, DCS_TIMEOUT)
+            || is_raised(self.rest_timeout, REST_TIMEOUT)
+            || self.hosts.own_timeout().is_some_and(|timeout| limit < timeout)
+            || self.sql.needs_more_time()
+    }
+
+    /// The way to the members' hosts.
+    pub(super) fn ssh(&self) -> Ssh {
+        let limit = TimeLimit { each: self.hosts.ssh_timeout, deadline: self.deadline };
+        Ssh { command: self.hosts.ssh_command.clone(), limit, max_bytes: MAX_ARCHIVE_BYTES }
+    }
+
+    /// How a capture with the logs of this period is taken on a member's host.
     ///
     /// # Errors
     ///
-    /// The options and the configuration lead nowhere, or nothing answers there.
-    pub fn take(
-        &self,
-        configuration: &ConfigurationOptions,
-        scope: Option<&str>,
-        scale: Scale,
-    ) -> Result<Picture, Failure> {
-        Self::read_and_warn(&self.target(configuration, scope, scale)?)
-    }
-
-    pub(super) fn read_and_warn(target: &Target) -> Result<Picture, Failure> {
-        Ok(Self::with_warnings(Self::read(target)?))
-    }
-
-    /// The same for a run that also collects logs. When nothing answers they are needed most, so that is only a warning.
-    pub(super) fn read_or_note_failure(target: &Target) -> Result<Picture, Failure> {
-        match Self::attempt(target)? {
-            Ok(picture) => Ok(Self::with_warnings(picture)),
-            Err(error @ CaptureError::OtherCluster { .. }) => Err(error.into()),
-            Err(error) => {
-                let failure = Failure::from(error);
-                failure.warn();
-                Ok(Picture::without_cluster(target, failure.to_string()))
-            }
-        }
-    }
-
-    fn with_warnings(picture: Picture) -> Picture {
-        for failure in picture.failures() {
-            Failure::new(failure).warn();
-        }
-        picture
+    /// The environment's: the binary that is to be sent cannot be read.
+    pub(super) fn visit(&self, period: Option<&Period>) -> Result<Visit, Failure> {
+        // A duration means the same on a host whose clock or time zone differs.
+        let seconds = period.map_or(1, |period| period.seconds().max(1));
+        let insecure = if self.insecure { " --insecure" } else { "" };
+        let basic_command = format!("{} --output - --since {seconds}s{insecure}", self.hosts.remote_command);
+        let binary = self.hosts.send_binary.then(SentBinary::of_this_program).transpose();
+        let binary = binary.map_err(|error| Failure::new(format!("cannot send this program: {error}")))?;
+        Ok(Visit { ssh: self.ssh(), basic_command, newer_options: String::new(), binary })
     }
 
     /// The context of the kubeconfig through which the cluster is read, unless that is the current one.
@@ -186,18 +204,6 @@ impl OnlineOptions {
         })
     }
 
-    /// The same without a word on what failed.
-    pub(super) fn read(target: &Target) -> Result<Picture, Failure> {
-        Ok(Self::attempt(target)??)
-    }
-
-    fn attempt(target: &Target) -> Result<Result<Picture, CaptureError>, Failure> {
-        let bar = Bar::new();
-        let picture = client::run(take(target, &bar))?;
-        bar.0.finish_and_clear();
-        Ok(picture)
-    }
-
     /// Where the options and the configuration lead.
     pub(super) fn target(
         &self,
@@ -205,7 +211,17 @@ impl OnlineOptions {
         scope: Option<&str>,
         scale: Scale,
     ) -> Result<Target, Failure> {
-        let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, ..Limits::default() };
+        // The logs are read after the state.
+        let deadline = self.deadline.earlier_by(Duration::from_secs(1));
+        let limits = Limits { dcs: self.dcs_timeout, rest_api: self.rest_timeout, deadline, ..Limits::default() };
+        if self.through_members {
+            let scope =
+                scope.ok_or_else(|| Failure::new("no cluster is selected").with_help("select one with --scope"))?;
+            let probes = self.sql.target(&connection::settings(&[], None)?, Some(scope), deadline)?;
+            let target =
+                Target::without_configuration(Dcs::OnMembers, String::new(), scope.to_owned(), limits, scale, probes);
+            return Ok(Target { saved: self.saved_members(Some(scope))?, ..target });
+        }
         if let Some(namespace) = self.kubernetes.namespace.clone() {
             if configuration.is_given() {
                 return Err(
@@ -213,24 +229,17 @@ impl OnlineOptions {
                 );
             }
             let (scope, settings) = self.kubernetes.find(scope, self.insecure, limits)?;
-            let mut probes = self.sql.target(&connection::settings(&[], None)?, Some(&scope))?;
+            let mut probes = self.sql.target(&connection::settings(&[], None)?, Some(&scope), deadline)?;
             probes.own_scope = Some(scope.clone());
             probes.sql = probes.sql.map(|sql| sql.with_roles(&settings.roles));
-            let (dcs, scope, rest_api) = (Dcs::Kubernetes(settings), Some(scope), Tls::default());
-            return Ok(Target {
-                dcs,
+            return Ok(Target::without_configuration(
+                Dcs::Kubernetes(settings),
                 namespace,
                 scope,
-                group: None,
-                rest_api,
-                own_api_url: None,
-                named_member: None,
-                expects_empty_dcs: false,
-                saved_hosts: BTreeMap::new(),
                 limits,
                 scale,
                 probes,
-            });
+            ));
         }
         if !configuration.is_given() && self.dcs.is_none() {
             return Err(Failure::new("the address of the cluster is missing")
@@ -265,11 +274,11 @@ impl OnlineOptions {
             }
         };
         let member_url = self.member_url.as_deref().map(member_address).transpose()?;
-        let probes = self.sql.target(&settings, scope.as_deref())?;
+        let probes = self.sql.target(&settings, scope.as_deref(), deadline)?;
         Ok(Target {
             dcs: connection.dcs,
             namespace: connection.namespace,
-            saved_hosts: self.saved_hosts(scope.as_deref())?,
+            saved: self.saved_members(scope.as_deref())?,
             scope,
             group,
             rest_api: connection.rest_api,
@@ -298,21 +307,4 @@ fn member_address(url: &str) -> Result<Address, Failure> {
     connection::member_url(url).ok_or_else(|| {
         Failure::new("--member-url is not the URL of a REST API").with_help("for example http://10.0.0.1:8008")
     })
-}
-
-/// Shows on a terminal how many members have answered; nothing elsewhere.
-struct Bar(ProgressBar);
-
-impl Bar {
-    fn new() -> Self {
-        let style = ProgressStyle::with_template("{msg} {pos}/{len}").expect("the template is sound");
-        Self(ProgressBar::new(0).with_style(style).with_message("querying members"))
-    }
-}
-
-impl Progress for Bar {
-    fn members(&self, done: usize, all: usize) {
-        self.0.set_length(all as u64);
-        self.0.set_position(done as u64);
-    }
 }

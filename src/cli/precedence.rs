@@ -111,8 +111,8 @@ impl<'a> GivenOptions<'a> {
         // With this command line another patrolint reads a member. The member must not read the others in turn.
         let is_remote_capture = self.name == "capture" && self.has("since") && self.values("output").eq(["-"]);
         match self.name {
-            // Its paths are the files of proxies, and a second run adds to the first.
-            "init" => true,
+            // Its paths are the files of proxies, and a second run adds to the first. A host can be that of another cluster.
+            "init" => !self.values("paths").any(|word| init::is_host(&word)),
             _ if has_paths || self.names_location() || is_remote_capture => false,
             name => COMMANDS.contains(&name) && !["all-scopes", "fleet", "mark-key"].iter().any(|name| self.has(name)),
         }

@@ -34,9 +34,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let input = arguments.checked.evidence(&judge);
     #[cfg(feature = "online")]
     let input = {
-        let mut input = InputOptions { explains_failures: true, ..input };
+        let mut input = InputOptions { reads_recent_logs: true, ..input };
         if input.online.from_site {
-            input.online.sql.default = SqlDefault::Quick;
+            input.online.sql.default = SqlDefault::Watched;
         }
         input
     };

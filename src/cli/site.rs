@@ -43,6 +43,15 @@ pub(super) struct ClusterOptions {
     /// The host of each member that `init` has seen. The DCS forgets the members of a stopped cluster.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub members: BTreeMap<String, String>,
+    /// The REST API of each of them, which is asked if the DCS does not answer.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub apis: BTreeMap<String, String>,
+    /// The command that runs patronictl on each of them, if this host has no configuration for it.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub patronictl: BTreeMap<String, String>,
+    /// The members that were taken out of the cluster on purpose.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub removed: Vec<String>,
 }
 
 /// The options that say where a cluster is.
@@ -114,7 +123,7 @@ fn read(path: &Path) -> Result<Site, Failure> {
     // The parser's message can quote a connection string.
     let site: Option<Site> = serde_yaml::from_str(&text::decode(&bytes).text).map_err(|error| {
         failure(format!("line {} is not valid", error.location().map_or(1, |it| it.line())))
-            .with_help("below clusters, each cluster takes client_dsn, members, and the lists sql_trust, proxies, poolers and init")
+            .with_help("below clusters, each cluster takes client_dsn, members, apis, patronictl, and the lists sql_trust, proxies, poolers, removed and init")
     })?;
     Ok(site.unwrap_or_default())
 }

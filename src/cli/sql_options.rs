@@ -7,10 +7,13 @@ use std::time::Duration;
 use clap::Args;
 
 use patrolint_live::capture::client_address::ClientAddress;
+use patrolint_live::capture::host::{HostOptions, OwnHost};
 use patrolint_live::capture::probes::ProbeTarget;
+use patrolint_live::capture::progress::Patience;
 use patrolint_live::capture::proxy::Proxy;
 use patrolint_live::capture::sql::SqlTarget;
-use patrolint_live::capture::{backups, host, tools};
+use patrolint_live::capture::{host, tools};
+use patrolint_live::client::deadline::{Deadline, TimeLimit};
 use patrolint_live::connection::postgres_access::PostgresAccess;
 use patrolint_live::connection::{connection_string, text};
 use patrolint_model::config::effective::Section;
@@ -21,6 +24,8 @@ use crate::cli::{Failure, site};
 
 /// The variable with the default of `--sql-trust`.
 const TRUST_VARIABLE: &str = "PATROLINT_SQL_TRUST";
+
+const TIMEOUT: &str = "3";
 
 /// Only these parameters of a connection string are repeated in commands. A password has to come from `PGPASSWORD` or `.pgpass`.
 const HARMLESS: [&str; 14] = [
@@ -65,7 +70,7 @@ pub struct SqlOptions {
     client_dsn: Vec<ConnectionString>,
 
     /// Timeout for a login or a query
-    #[arg(long, value_name = "SECONDS", default_value = "3", value_parser = seconds)]
+    #[arg(long, value_name = "SECONDS", default_value = TIMEOUT, value_parser = seconds)]
     sql_timeout: Duration,
 
     /// Measure WAL rates over this time.
@@ -103,7 +108,9 @@ pub enum SqlDefault {
     Off,
     /// It tries, and takes one sample.
     Quick,
-    /// It tries, and measures rates.
+    /// It tries, and watches writes and replication for a moment.
+    Watched,
+    /// It tries, measures rates, and waits long for what stands still.
     Measured,
 }
 
@@ -161,29 +168,30 @@ impl SqlOptions {
             .any(|dsn| connection_string::parameters(&dsn.0).is_some_and(|it| it.contains_key("password")))
     }
 
-    /// What is read with this configuration. The host is read at once, if it is that of the configured member.
+    /// Whether the user has asked for more time than PostgreSQL usually gets.
+    pub(super) fn needs_more_time(&self) -> bool {
+        self.sql_sample.is_some() || self.thorough || seconds(TIMEOUT).is_ok_and(|usual| usual < self.sql_timeout)
+    }
+
+    /// What is read with this configuration until the deadline. If this is the host of the configured member, its reading begins.
     ///
     /// # Errors
     ///
     /// The user's: a connection string or an `sslmode` is malformed.
-    pub fn target(&self, settings: &Section, scope: Option<&str>) -> Result<ProbeTarget, Failure> {
-        let is_on_member = host::is_this_host(settings);
-        let mut local = if is_on_member {
-            [vec![host::probe(settings, self.mark_key, self.thorough)], tools::of_this_host()].concat()
-        } else {
-            Vec::new()
-        };
-        let member = local.first().and_then(|probe| probe.member.as_deref());
+    pub fn target(&self, settings: &Section, scope: Option<&str>, deadline: Deadline) -> Result<ProbeTarget, Failure> {
+        let is_on_member = host::is_this_host(settings, deadline);
+        let options = HostOptions { mark_key: self.mark_key, is_thorough: self.thorough, deadline };
+        let own_host = is_on_member.then(|| OwnHost::read(settings, options));
+        let mut local = if is_on_member { tools::of_this_host() } else { Vec::new() };
+        let member = text(settings, "name").filter(|_| is_on_member);
         let has_pooler = local.iter().any(|probe| probe.sections.contains_key("pgbouncer"));
-        local.extend(member.filter(|_| has_pooler).and_then(|member| tools::pooler_access(Path::new("/etc"), member)));
-        let member = local.first().and_then(|probe| probe.member.clone());
+        local.extend(
+            member.as_ref().filter(|_| has_pooler).and_then(|member| tools::pooler_access(Path::new("/etc"), member)),
+        );
         if let Some((member, key)) = member.as_ref().zip(self.mark_key).filter(|_| has_pooler) {
             let published = PostgresAccess::of(settings).published;
             let own = published.as_ref().and_then(|address| address.host_and_port()).unwrap_or(("localhost", 5432));
             local.extend(tools::pooler_marks(Path::new("/etc"), member, own, key));
-        }
-        if self.mark_key.is_some() || self.thorough {
-            local.extend(backups::probe(local.first(), self.thorough));
         }
         for facts in local.iter_mut().filter_map(|probe| probe.sections.get_mut("vip_manager")) {
             facts["host_member"] = member.clone().into();
@@ -212,13 +220,23 @@ impl SqlOptions {
             .iter()
             .map(|dsn| &dsn.0)
             .chain(site.client_dsn.all().iter().filter(|_| self.client_dsn.is_empty()));
-        let clients = dsns.map(|dsn| Ok(ClientAddress::new(dsn, self.sql_timeout)?.trusting(trusted_hosts.clone())));
+        // The DCS is read once more after the servers.
+        let limit = TimeLimit { each: self.sql_timeout, deadline: deadline.earlier_by(Duration::from_millis(500)) };
+        let client = |dsn: &String| {
+            let mut client = ClientAddress::new(dsn, limit)?.trusting(trusted_hosts.clone());
+            client.patience = self.patience(deadline).map_or(Duration::ZERO, Patience::time);
+            Ok(client)
+        };
+        let clients = dsns.map(client);
         Ok(ProbeTarget {
-            sql: is_wanted.then(|| self.sql_target(settings, is_on_member, trusted_hosts.clone())).transpose()?,
+            sql: is_wanted
+                .then(|| self.sql_target(settings, is_on_member, trusted_hosts.clone(), limit))
+                .transpose()?,
             is_sql_required: self.sql,
             clients: clients.collect::<Result<_, Failure>>()?,
             proxies,
             of_site,
+            own_host,
             local,
             own_scope: text(settings, "scope"),
             own_member: text(settings, "name"),
@@ -237,10 +255,24 @@ impl SqlOptions {
         settings: &Section,
         is_on_member: bool,
         trusted_hosts: Vec<String>,
+        limit: TimeLimit,
     ) -> Result<SqlTarget, Failure> {
-        let mut target = SqlTarget::new(PostgresAccess::of(settings), is_on_member, self.sql_timeout)?;
+        let mut target = SqlTarget::new(PostgresAccess::of(settings), is_on_member, limit)?;
         (target.trusted_hosts, target.is_thorough) = (trusted_hosts, self.thorough);
-        target.interval = self.sql_sample.or((self.default != SqlDefault::Quick).then_some(Duration::from_secs(1)));
+        target.patience = self.patience(limit.deadline);
+        target.interval =
+            self.sql_sample.or((target.patience == Some(Patience::Long)).then_some(Duration::from_secs(1)));
         Ok(target)
+    }
+
+    /// For how long the command watches what stands still.
+    fn patience(&self, deadline: Deadline) -> Option<Patience> {
+        match self.default {
+            _ if deadline.time_left().is_some() => Some(Patience::Short),
+            _ if self.sql_sample.is_some() => Some(Patience::Long),
+            SqlDefault::Quick => None,
+            SqlDefault::Watched => Some(Patience::Short),
+            SqlDefault::Off | SqlDefault::Measured => Some(Patience::Long),
+        }
     }
 }

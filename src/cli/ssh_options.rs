@@ -19,7 +19,7 @@ const TIMEOUT: &str = "120";
 pub struct SshOptions {
     /// Also read every member's host, over ssh.
     ///
-    /// This gets its configuration and facts about the host, and for capture and diagnose its logs. patrolint must be installed on each member.
+    /// This gets its configuration and facts about the host, and for capture and diagnose its logs. patrolint must be installed on each member, or sent with --send-binary.
     #[arg(long, conflicts_with_all = ["all_scopes", "namespace"])]
     pub ssh: bool,
 
@@ -31,6 +31,10 @@ pub struct SshOptions {
     #[arg(long, value_name = "COMMAND", requires = "ssh", default_value = REMOTE_COMMAND, value_parser = remote_command)]
     pub remote_command: String,
 
+    /// Send this program to each member for the run, instead of using an installed one
+    #[arg(long, requires = "ssh")]
+    pub send_binary: bool,
+
     /// The host of a member that is not in the DCS, or that ssh knows by another name; can be repeated
     #[arg(long, value_name = "MEMBER=HOST", requires = "ssh", value_parser = member_and_host)]
     pub ssh_host: Vec<(String, String)>,
@@ -38,6 +42,10 @@ pub struct SshOptions {
     /// Timeout for each member's capture
     #[arg(long, value_name = "SECONDS", requires = "ssh", default_value = TIMEOUT, value_parser = seconds)]
     pub ssh_timeout: Duration,
+
+    /// Whether the answer goes to a monitoring system, for which no binary is sent.
+    #[arg(skip)]
+    pub is_monitoring: bool,
 }
 
 impl SshOptions {
@@ -58,12 +66,35 @@ impl SshOptions {
             (self.remote_command != REMOTE_COMMAND).then(|| format!("--remote-command={}", self.remote_command));
         let hosts = self.ssh_host.iter().map(|(member, host)| format!("--ssh-host={member}={host}"));
         let timeout = changed_option("ssh-timeout", self.ssh_timeout, TIMEOUT);
-        Ok(["--ssh".to_owned()].into_iter().chain(command).chain(remote).chain(hosts).chain(timeout).collect())
+        let binary = self.send_binary.then(|| "--send-binary".to_owned());
+        Ok(["--ssh".to_owned()]
+            .into_iter()
+            .chain(command)
+            .chain(remote)
+            .chain(binary)
+            .chain(hosts)
+            .chain(timeout)
+            .collect())
+    }
+
+    /// A run that repeats every minute must not send a binary each time.
+    pub(super) fn use_for_monitoring(&mut self) {
+        (self.is_monitoring, self.send_binary) = (true, false);
+    }
+
+    /// Whether the remote command is the default, so that `init` may choose it.
+    pub(super) fn has_usual_command(&self) -> bool {
+        self.remote_command == REMOTE_COMMAND
+    }
+
+    /// The timeout, if the user has chosen one.
+    pub(super) fn own_timeout(&self) -> Option<Duration> {
+        changed_option("ssh-timeout", self.ssh_timeout, TIMEOUT).map(|_| self.ssh_timeout)
     }
 
     /// Whether this is one of those words.
     pub(super) fn is_own_word(word: &str) -> bool {
-        word.starts_with("--ssh") || word.starts_with("--remote-command")
+        word.starts_with("--ssh") || word.starts_with("--remote-command") || word == "--send-binary"
     }
 
     /// Whether ssh reaches this member at the address that the DCS has for it.

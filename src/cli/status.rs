@@ -1,5 +1,8 @@
 //! `patrolint status`
 
+#[cfg(feature = "online")]
+use std::time::Duration;
+
 use clap::Args;
 
 use patrolint_incidents::status::questions::status_of;
@@ -12,12 +15,18 @@ use patrolint_plans::restore::recovery::restorable_since;
 
 #[cfg(feature = "online")]
 use crate::cli::watch::WatchOption;
+#[cfg(feature = "online")]
+use patrolint_answer::format::Format;
 use patrolint_answer::monitoring::command_label;
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_output::frame::CoveredReport;
 use patrolint_output::report::Report;
 
 use crate::cli::Failure;
+
+/// The answer comes within ten seconds, of which the last is for the rules.
+#[cfg(feature = "online")]
+const READING_TIME: Duration = Duration::from_secs(9);
 
 #[derive(Debug, Args)]
 #[command(mut_arg("format", with_status))]
@@ -66,8 +75,11 @@ impl Arguments {
             checked.input.online.online |= checked.input.paths.is_empty();
             checked.input.take_cluster_name();
 
-            checked.input.explains_failures = true;
-            checked.input.online.sql.default = SqlDefault::Quick;
+            (checked.input.reads_recent_logs, checked.input.time_limit) = (true, Some(READING_TIME));
+            checked.input.online.sql.default = SqlDefault::Watched;
+            if self.output.writes(&[Format::Nagios, Format::Prometheus]) {
+                checked.input.online.hosts.use_for_monitoring();
+            }
         }
         checked
     }

@@ -11,17 +11,22 @@ use patrolint_incidents::loading;
 use patrolint_lint::analysis::{AnalysisError, File, Options};
 use patrolint_live::capture::probes::ProbeTarget;
 use patrolint_live::capture::proxy::Proxy;
-use patrolint_live::capture::{Scale, Target};
+use patrolint_live::capture::Scale;
 use patrolint_plans::plan::condition::{Aspect, Condition};
 use patrolint_plans::plan::words::{conditions, unmet_condition};
 use patrolint_plans::planner::{need_identity, unmet};
 
+use crate::cli::collection::{Collection, Purpose};
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::seconds::seconds;
 use crate::cli::sql_options::SqlDefault;
 use crate::cli::{Failure, watch};
+use patrolint_live::client::deadline::Deadline;
+
+/// If the cluster is read on its members' hosts, one that is rebooting delays each reading by at most this time.
+const HOSTS_TIME: Duration = Duration::from_secs(8);
 
 #[derive(Debug, Args)]
 pub struct Arguments {
@@ -117,7 +122,18 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             Failure::new(&obstacle).print_as("waiting");
             reported.clone_from(&obstacle);
         }
-        let reading = read(arguments, &target, &states, &identity);
+        let mut online = online.clone();
+        if online.through_members {
+            online.deadline = Deadline::after(HOSTS_TIME);
+        }
+        let collection = Collection {
+            online: &online,
+            configuration: &configuration,
+            target: &target,
+            period: None,
+            purpose: Purpose::Poll,
+        };
+        let reading = read(arguments, &collection, &states, &identity);
         obstacle = reading.as_ref().map_or_else(ToString::to_string, |reading| reading.unmet.join("; "));
         reading
     })?;
@@ -137,11 +153,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
 
 fn read(
     arguments: &Arguments,
-    target: &Target,
+    collection: &Collection<'_>,
     states: &[Condition],
     identity: &[IdentityFact],
 ) -> Result<Reading, Failure> {
-    let files = OnlineOptions::read(target)?.files.into_iter().map(File);
+    let files = collection.read()?.files.into_iter().map(File);
     let scope = arguments.online.kubernetes.scope().or_else(|| arguments.scope.clone());
     let analysis = loading::load(files, Options { scope, group: arguments.group, ..Options::default() })?;
     let cluster = analysis.snapshot().clusters.first();

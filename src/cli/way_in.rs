@@ -39,6 +39,9 @@ impl InputOptions {
             way_in.ssh_hosts = BTreeMap::from_iter(online.hosts.ssh_host.iter().cloned());
             way_in.saved_hosts = self.saved_hosts()?;
             way_in.is_of_site = online.from_site;
+            if let Some(scope) = self.choice.scope.as_deref().filter(|_| online.through_members) {
+                way_in.patronictl_on_members = crate::cli::site::options(scope)?.patronictl;
+            }
             way_in.directory = std::env::current_dir().ok().map(|path| path.display().to_string());
         }
         #[cfg(feature = "kubernetes")]
@@ -51,7 +54,7 @@ impl InputOptions {
     /// The members that `init` has seen, with their hosts, if this run is about their cluster.
     pub(super) fn saved_hosts(&self) -> Result<BTreeMap<String, String>, Failure> {
         #[cfg(feature = "online")]
-        return self.online.saved_hosts(self.choice.scope.as_deref());
+        return Ok(self.online.saved_members(self.choice.scope.as_deref())?.hosts);
         #[cfg(not(feature = "online"))]
         return Ok(BTreeMap::new());
     }

@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 use patrolint_formats::input::RawFile;
 use patrolint_live::capture::{host, tools};
+use patrolint_live::client::deadline::Deadline;
 use patrolint_live::connection;
 use patrolint_model::config::effective::Section;
 use patrolint_model::probe::Probe;
@@ -33,10 +34,10 @@ const NOT_AFTER: i64 = 2_113_671_697;
 #[test]
 fn a_copy_of_another_machines_configuration_is_not_this_host() {
     let member = Member::new("copy", &[]);
-    assert!(host::is_this_host(&member.settings("connect_address: 127.0.0.1:5432")));
-    assert!(!host::is_this_host(&member.settings("connect_address: 192.0.2.1:5432")));
+    assert!(host::is_this_host(&member.settings("connect_address: 127.0.0.1:5432"), Deadline::default()));
+    assert!(!host::is_this_host(&member.settings("connect_address: 192.0.2.1:5432"), Deadline::default()));
     fs::remove_dir_all(member.0.join("data")).unwrap();
-    assert!(!host::is_this_host(&member.settings("connect_address: 127.0.0.1:5432")));
+    assert!(!host::is_this_host(&member.settings("connect_address: 127.0.0.1:5432"), Deadline::default()));
 }
 
 #[test]
@@ -266,7 +267,8 @@ impl Member {
     }
 
     fn probe(&self, entries: &str) -> Probe {
-        host::probe(&self.settings(entries), None, false)
+        let options = host::HostOptions { mark_key: None, is_thorough: false, deadline: Deadline::default() };
+        host::OwnHost::read(&self.settings(entries), options).probes().0.clone()
     }
 
     /// What an `archive_command` lacks. A process in the data directory stands in for the server.

@@ -14,8 +14,6 @@ use patrolint_model::severity::Severity;
 use patrolint_model::traits::Trait;
 use patrolint_model::truth::Truth;
 
-use crate::verdict::{Answer, Harm, Question};
-
 /// Whether a cluster works now.
 #[derive(Clone, Debug, Default)]
 pub struct Condition {
@@ -49,7 +47,12 @@ impl Condition {
         let is_shown = |question| match question {
             HealthQuestion::Dcs => cluster.shows_dcs(),
             HealthQuestion::Primary => leader.works(true) && (leader.is_primary == Truth::Yes || is_standby_cluster),
-            HealthQuestion::Writes => leader.accepts_clients == Truth::Yes,
+            // An idle cluster has no commit to show. It passes if the logins work, and no problem says "no".
+            HealthQuestion::Writes => {
+                leader.accepts_clients == Truth::Yes
+                    && cluster.admits_tried_clients()
+                    && cluster.write_doubt().is_none()
+            }
             HealthQuestion::Members => members.iter().all(|(name, it)| it.works(cluster.leader() == Some(name))),
             HealthQuestion::Changes => members.values().all(|it| !it.is_changing),
             HealthQuestion::Reserve => true,
@@ -137,17 +140,6 @@ impl Condition {
     /// Whether a question about the present is answered by this condition, and not by the end of the logs.
     pub fn is_decided(&self) -> bool {
         self.is_shown[HealthQuestion::Primary as usize] || self.problems.iter().any(is_failure)
-    }
-
-    /// The answer to "does it work?". What matters only for a switchover or a restart has no bearing on that.
-    pub fn answer(&self) -> Answer {
-        let problems = || self.problems.iter();
-        let is_changing = self.members.values().any(|it| it.is_changing);
-        let harms = [
-            (Harm::Broken, problems().any(|it| it.is_broken_now())),
-            (Harm::Risk, is_changing || problems().any(|it| it.denies.is_some() || it.is_logged)),
-        ];
-        Answer::new(Question::Status, !self.is_shown[HealthQuestion::Members as usize], &harms)
     }
 
     /// The problems that say "no" to a question, or that the logs show.

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use patrolint_model::cluster::PostgresState;
 use patrolint_model::cluster::slot_name_from_member_name;
-use patrolint_model::probe::{FORMER_MEMBER, FailedLogin, LoginFailure};
+use patrolint_model::probe::{FORMER_MEMBER, FailedLogin, LoginFailure, REMOVED_MEMBERS};
 use patrolint_model::syntax::tree::Node;
 use patrolint_model::truth::Truth;
 
@@ -137,6 +137,14 @@ impl ClusterSnapshot {
         let known = BTreeSet::from_iter(known.map(slot_name_from_member_name));
         let slots = self.key_json(StateKey::Status).and_then(|status| status.get("retain_slots")?.as_sequence());
         names.extend(slots.into_iter().flatten().filter_map(Node::as_str).filter(|slot| !known.contains(*slot)));
+        let removed = self.removed_slots();
+        names.retain(|name| !removed.contains(&slot_name_from_member_name(name)));
         names
+    }
+
+    /// The slots of the members that were removed on purpose. The leader keeps them for `member_slots_ttl`.
+    pub fn removed_slots(&self) -> BTreeSet<String> {
+        let names = self.probes.tools_of(REMOVED_MEMBERS).filter_map(|facts| facts["names"].as_array()).flatten();
+        names.filter_map(Value::as_str).map(slot_name_from_member_name).collect()
     }
 }

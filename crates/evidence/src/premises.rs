@@ -23,6 +23,8 @@ pub enum Premise {
     Promotion(String),
     /// A member starts again. What keeps one down can be in the configuration that all share.
     Restart,
+    /// The leader gets writes done.
+    Writes,
     /// The clients can log in.
     ClientLogin,
     /// The members run a major release that patrolint knows, or the user has said which release they behave like.
@@ -35,6 +37,7 @@ impl ClusterSnapshot {
         match premise {
             Premise::NoIncident => self.ongoing_incidents.iter().map(|it| self.unknown_end(it)).collect(),
             Premise::KnownMajor => Vec::from_iter(unknown_release::of_unknown_major(self, given)),
+            Premise::Writes => Vec::from_iter(self.write_doubt()),
             Premise::Streams => Vec::from_iter(self.stream_doubt(given)),
             Premise::Promotion(member) => Vec::from_iter(self.promotion_doubt(member)),
             Premise::ClientLogin => {

@@ -209,6 +209,12 @@ fn diagnose_one(
     let analysis = criteria.analyse(loaded);
     if is_observed && analysis.snapshot().is_for_diagnosis {
         report.present = status_of(&analysis, &analysis.check()).ok().map(Arc::new);
+        // What the past leaves open has no bearing on the verdict.
+        if let Some(status) = &report.present {
+            let has_postgres_log = report.coverage.has_postgres_log;
+            report.coverage.clone_from(&status.coverage);
+            report.coverage.has_postgres_log = has_postgres_log;
+        }
     }
     (analysis, report)
 }

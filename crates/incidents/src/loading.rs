@@ -1,6 +1,7 @@
 //! Loads an input, and leaves what its logs show with each cluster, where every question finds it.
 
 use patrolint_evidence::assemble::{LoadOptions, SnapshotError};
+use patrolint_evidence::logged_storage;
 use patrolint_evidence::snapshot::Snapshot;
 use patrolint_evidence::snapshot::node::Given;
 use patrolint_formats::forms::problem::Problem as InputProblem;
@@ -61,6 +62,8 @@ fn note_logged_facts(snapshot: &mut Snapshot) {
         let Some(logs) = &cluster.logs else { continue };
         cluster.failed_promotions.extend(logs.terms.failures());
         cluster.logged_streams.extend(logged_streams(&logs.timeline));
+        let read_at = cluster.taken_at.filter(|_| cluster.is_read_at_once && snapshot.has_collected_logs);
+        cluster.logged_storage = logged_storage::of_members(&logs.timeline, read_at);
     }
 }
 

@@ -153,6 +153,16 @@ pub enum ClockNote {
 }
 
 impl Timeline {
+    /// The last time in the logs, with its zone.
+    pub fn last_stamp(&self) -> Option<Stamp> {
+        self.events.iter().filter_map(|event| event.until.or(event.time)).max_by_key(|time| time.micros())
+    }
+
+    /// When the logs were read, on their own clock, in seconds since 1970. Without a zone, they can be compared only with their end.
+    pub fn time_of_reading(&self, read_at: f64) -> f64 {
+        self.last_stamp().filter(|end| end.offset_seconds().is_none()).map_or(read_at, Stamp::seconds)
+    }
+
     /// The time of the last line, in microseconds since 1970.
     pub fn end(&self) -> i64 {
         self.events.iter().filter_map(LogEvent::last_micros).max().unwrap_or_default()

@@ -20,6 +20,15 @@ const CONNECTION: &str = "connection";
 /// The tool probe with the `results` of the replication logins that a `member` has tried at the others, by their names.
 pub const REPLICA_LOGINS: &str = "replica_logins";
 
+/// The tool probe with the addresses that each host name in `pg_hba.conf` matches on the host of a `member`.
+pub const HBA_NAMES: &str = "hba_names";
+
+/// The tool probe with the `names` of the members that `init` has seen to be removed.
+pub const REMOVED_MEMBERS: &str = "removed_members";
+
+/// The tool probe that says whether a `member` can use the backup repository.
+pub const BACKUP_ACCESS: &str = "backup_access";
+
 /// Why nothing at all could be read from a server.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FailedLogin {
@@ -92,6 +101,8 @@ pub struct Probe {
     pub sections: Map<String, Value>,
     /// The sections that could not be read, each with the reason.
     pub errors: BTreeMap<String, String>,
+    /// The SQLSTATE of each of those errors that is the server's own, and not a lack of rights or of time.
+    pub sqlstates: BTreeMap<String, String>,
     /// Why no section could be read.
     pub failed_login: Option<FailedLogin>,
 }
@@ -123,6 +134,8 @@ struct Line {
     /// Only in the line of a failed login. Earlier releases did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     failure: Option<LoginFailure>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    sqlstate: Option<String>,
 }
 
 impl Probe {
@@ -131,15 +144,24 @@ impl Probe {
         Self::of_tool("unread", serde_json::json!({"what": what, "reason": reason}))
     }
 
-    /// The same for the host of a member.
-    pub fn of_unread_host(member: &str, reason: &str) -> Self {
+    /// The same for the host of a member. A silent host has not answered in time.
+    pub fn of_unread_host(member: &str, reason: &str, is_silent: bool) -> Self {
         let what = format!("the host of {member}");
-        Self::of_tool("unread", serde_json::json!({"what": what, "host_of": member, "reason": reason}))
+        let facts = serde_json::json!({"what": what, "host_of": member, "reason": reason, "is_silent": is_silent});
+        Self::of_tool("unread", facts)
     }
 
     /// A probe without sections.
     pub fn new(layer: ProbeLayer) -> Self {
-        Self { layer, scope: None, member: None, sections: Map::new(), errors: BTreeMap::new(), failed_login: None }
+        Self {
+            layer,
+            scope: None,
+            member: None,
+            sections: Map::new(),
+            errors: BTreeMap::new(),
+            sqlstates: BTreeMap::new(),
+            failed_login: None,
+        }
     }
 
     /// The probe of another program; `facts` is an object.
@@ -192,9 +214,14 @@ impl Probe {
             value: Value::Null,
             error: None,
             failure: None,
+            sqlstate: None,
         };
         let values = self.sections.iter().map(|(section, value)| Line { value: value.clone(), ..line(section) });
-        let errors = self.errors.iter().map(|(section, reason)| Line { error: Some(reason.clone()), ..line(section) });
+        let errors = self.errors.iter().map(|(section, reason)| Line {
+            error: Some(reason.clone()),
+            sqlstate: self.sqlstates.get(section).cloned(),
+            ..line(section)
+        });
         let login = self.failed_login.iter().map(|login| Line {
             error: Some(login.reason.clone()),
             failure: Some(login.kind),
@@ -229,7 +256,10 @@ impl Probe {
                     let kind = line.failure.unwrap_or_else(|| migrate(&reason));
                     probe.failed_login = Some(FailedLogin { kind, reason });
                 }
-                Some(reason) => probe.add_error(&line.section, reason),
+                Some(reason) => {
+                    probe.sqlstates.extend(line.sqlstate.map(|state| (line.section.clone(), state)));
+                    probe.add_error(&line.section, reason);
+                }
                 None => probe.add(&line.section, line.value),
             }
             probes.push(probe);

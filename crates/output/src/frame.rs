@@ -48,7 +48,7 @@ impl CoveredReport<'_> {
     pub(crate) fn document(&self, format: Format, detail: Detail) -> Result<(&'static str, Document<'_>), FormatError> {
         let (title, mut document) = self.report.document(format, detail)?;
         // The status words its own verdict and coverage, and the summary of a fleet has neither.
-        if matches!(self.report, Report::Status(_) | Report::Fleet(_)) {
+        if matches!(self.report, Report::Status(_) | Report::Fleet(_)) || self.begins_with_status() {
             return Ok((title, document));
         }
         document.front_page.clone_from(&self.front_page);
@@ -91,6 +91,10 @@ impl CoveredReport<'_> {
         }
         add_to_document(&self.unsaid_coverage(), indent, detail, &mut document);
         Ok((title, document))
+    }
+
+    fn begins_with_status(&self) -> bool {
+        matches!(&self.report, Report::Diagnosis(report) if report.present.is_some() && report.opened.is_none())
     }
 
     /// The observed state with which a diagnosis begins.

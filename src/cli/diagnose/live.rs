@@ -5,11 +5,12 @@ use clap::Args;
 use patrolint_formats::input::RawFile;
 use patrolint_logs::options::TimeBound;
 
+use crate::cli::collection::DEFAULT_SINCE;
 use crate::cli::configuration_options::ConfigurationOptions;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::sql_options::SqlDefault;
-use crate::cli::ticket_options::{Access, DEFAULT_SINCE};
+use crate::cli::ticket_options::Access;
 use crate::cli::{Failure, capture};
 
 /// Options for the diagnosis of a live cluster.
@@ -45,9 +46,9 @@ impl LiveOptions {
                 .with_help("name a file with --save-capture"));
         }
         let mut online = self.online.clone();
-        online.sql.default = SqlDefault::Quick;
+        online.sql.default = SqlDefault::Watched;
         let access = Access { online: &online, configuration: &self.configuration, scope };
-        let mut picture = online.hosts.collect(&access, since.or(Some(DEFAULT_SINCE)))?;
+        let mut picture = access.collect(since.or(Some(DEFAULT_SINCE)))?;
         if let Some(name) = &self.save_capture {
             capture::save(picture.clone(), name)?;
         }

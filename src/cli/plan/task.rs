@@ -45,6 +45,10 @@ enum TaskOperands {
 const TARGET_HELP: &str = "A time with its zone, an LSN, name:POINT, or latest";
 const SITE_HELP: &str = "The site to switch over to, as NAME or NAME=NODE,NODE";
 
+/// The tasks that move the leader of a working cluster.
+#[cfg(feature = "online")]
+const CHOOSING_A_CANDIDATE: [&str; 6] = ["switchover", "reboot", "restart", "rename", "remove", "switch-site"];
+
 static TASKS: [Task; 22] = [
     Task::new("switchover", "Plan a switchover to a given or the best member", switchover)
         .members("[NODE]")
@@ -167,7 +171,13 @@ impl TaskArguments {
     /// Reads the input. Returns the goal, the input without the names of members, and what was read.
     pub fn load(&self) -> Result<(Goal, InputOptions, Snapshot), Failure> {
         let may_be_down = ["start", "restore"].contains(&self.task.name);
-        let input = self.options.input(if may_be_down { DcsKeys::MayBeGone } else { DcsKeys::Expected });
+        #[cfg_attr(not(feature = "online"), expect(unused_mut, reason = "only live clusters have defaults"))]
+        let mut input = self.options.input(if may_be_down { DcsKeys::MayBeGone } else { DcsKeys::Expected });
+        // Only the logs show some kinds of damage on a candidate.
+        #[cfg(feature = "online")]
+        {
+            input.reads_recent_logs = CHOOSING_A_CANDIDATE.contains(&self.task.name);
+        }
         let (operands, input, snapshot, names) = match self.task.operands {
             TaskOperands::Members(_) => {
                 let (Operands { members, input }, snapshot, names) = Operands::load(&input)?;

@@ -5,7 +5,7 @@ pub mod writers;
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use patrolint_decision::prediction::Verdict;
 use patrolint_evidence::snapshot::hooks::Hook;
@@ -15,7 +15,7 @@ use patrolint_formats::dump::DcsKind;
 use patrolint_logs::terms::FailedPromotion;
 use patrolint_model::claim::Claim;
 use patrolint_model::guarantee::Guarantee;
-use patrolint_model::probe::{FailedLogin, Probe};
+use patrolint_model::probe::{BACKUP_ACCESS, FailedLogin, Probe};
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 
@@ -65,6 +65,16 @@ pub(crate) enum MissingTest {
     Progress,
     /// A run of `archive_command` on this member, which is a script or not understood.
     ArchiveCommand(String),
+    /// A request to the backup repository from this member's host.
+    Repository(String),
+    /// A look at the configuration of the repository's host, which has to know this member.
+    RepositoryHost(String),
+    /// A login to each database of this member.
+    Databases(String),
+    /// The lookup of this host name in the candidate's `pg_hba.conf`, on its own host.
+    HostName(String),
+    /// Another login at the pooler at this address, which has just lost its server.
+    PoolerRetry(String),
     /// A look at this member's firewall, which clients reach from hosts on which no login was tried.
     Firewall(String),
     /// A comparison of secret values between the hosts, which captures do not allow.
@@ -229,8 +239,11 @@ impl Switchover<'_> {
             Claim::Shutdown => {
                 let leader = self.sql(self.leader, &["senders", "archive_backlog"])?;
                 // A probe that does not ask for `written` has watched only the logical senders.
+                // A short watch leaves out the receivers that report only every few seconds.
+                let left_out = leader.field("progress", "left_out").as_array();
                 let is_watched = |sender: &Value| {
                     leader.sections.contains_key("progress")
+                        && left_out.is_none_or(|pids| !pids.contains(&sender["pid"]))
                         && (sender["is_logical"] == true || sender.get("written").is_some())
                 };
                 let mut senders = leader.sections["senders"].as_array().into_iter().flatten();
@@ -254,12 +267,14 @@ impl Switchover<'_> {
                     !servers.any(is_remote) && leader.field("subscriptions", "enabled").as_u64().unwrap_or(0) == 0,
                     MissingTest::Outgoing,
                 )?;
-                self.has_no(Hook::PrePromote, self.candidate)
+                self.has_no(Hook::PrePromote, self.candidate)?;
+                self.databases()
             }
             Claim::Clients => {
                 let by_hba = self.sql(self.candidate, &["access"]).and(self.sql(self.leader, &["clients", "access"]));
                 let logins = self.client_logins().err();
-                by_hba.err().max(logins).max(self.connected_clients().err()).map_or(Ok(()), Err)
+                let others = [self.connected_clients().err(), self.host_names().err()].into_iter().flatten().max();
+                by_hba.err().max(logins).max(others).map_or(Ok(()), Err)
             }
             Claim::Replicas => {
                 let candidate = self.sql(self.candidate, &[])?;
@@ -299,7 +314,8 @@ impl Switchover<'_> {
                 need(
                     !has_command || is_copy || host.contains_key("archive"),
                     MissingTest::ArchiveCommand(self.candidate.to_owned()),
-                )
+                )?;
+                self.repository()
             }
             Claim::Restart => {
                 self.sql(self.leader, &["file_errors", "hba"])?;
@@ -321,6 +337,44 @@ impl Switchover<'_> {
         let probe = probes.sql.get(member).ok_or_else(|| Standing::NotTried(MissingTest::Postgresql(name())))?;
         let is_whole = |section: &&str| probe.sections.contains_key(*section) && !probe.errors.contains_key(*section);
         need(sections.iter().all(is_whole), MissingTest::Queries(name())).map(|()| probe)
+    }
+
+    /// A standby has the leader's catalogs, but a database can need a locale, a library or a file that only the leader has.
+    fn databases(&self) -> Tested {
+        let probe = self.sql(self.candidate, &[])?;
+        let names = |section, field| probe.field(section, field).as_array().map_or(&[][..], Vec::as_slice);
+        // The probe itself has logged in to one of them.
+        let (all, opened) = (names("server", "databases"), names("database_logins", "opened"));
+        let is_tried = all.len() <= 1 || all.iter().all(|name| opened.contains(name));
+        need(is_tried, MissingTest::Databases(self.candidate.to_owned()))
+    }
+
+    /// Whether the candidate's host has resolved every name in the lines of `pg_hba.conf` that can admit a client.
+    fn host_names(&self) -> Tested {
+        let lines = self.sql(self.candidate, &[])?.field("access", "lines").as_array().into_iter().flatten();
+        let is_open = |line: &&Value| {
+            line["netmask"].is_null() && line["resolved"].is_null() && line["databases"] != json!(["replication"])
+        };
+        let mut names = lines.filter(is_open).filter_map(|line| line["address"].as_str());
+        match names.find(|name| !["all", "samehost", "samenet"].contains(name)) {
+            Some(name) => need(false, MissingTest::HostName(name.to_owned())),
+            None => Ok(()),
+        }
+    }
+
+    /// The files of a repository on another host or in a bucket do not show that the candidate gets there.
+    fn repository(&self) -> Tested {
+        let (probes, candidate) = (&self.cluster.probes, || self.candidate.to_owned());
+        let entries = probes.hosts.get(self.candidate).and_then(|host| host.sections.get("archive")?.as_array());
+        let has = |field: &str| entries.into_iter().flatten().any(|entry| !entry[field].is_null());
+        if !has("stanza") || (has("repository") && !has("has_repository_host")) {
+            return Ok(());
+        }
+        let access = probes.tools_of(BACKUP_ACCESS).find(|facts| facts["member"] == self.candidate);
+        let access = access.unwrap_or(&Value::Null);
+        need(access["result"] == "ok", MissingTest::Repository(candidate()))?;
+        let is_known = !has("has_repository_host") || access["repository_host"]["knows_member"] == true;
+        need(is_known, MissingTest::RepositoryHost(candidate()))
     }
 
     fn has_no(&self, hook: Hook, member: &str) -> Tested {
@@ -402,6 +456,9 @@ impl Switchover<'_> {
             return self.pooler(reached["address"].as_str().unwrap_or_default());
         }
         let mut own = attempts().filter(|attempt| attempt["member"].as_str().is_none_or(|name| name == self.candidate));
+        if let Some(attempt) = own.clone().find(|attempt| attempt["is_waiting"] == true) {
+            return need(false, MissingTest::PoolerRetry(attempt["address"].as_str().unwrap_or_default().to_owned()));
+        }
         let failure = own.find_map(|attempt| {
             let (address, reason) = (attempt["address"].as_str()?.to_owned(), attempt["error"].as_str()?.to_owned());
             Some(FailedTest::ClientLogin { address, reason })

@@ -232,6 +232,11 @@ fn evidence(claim: Claim, standing: &Standing) -> Option<String> {
             MissingTest::Firewall(member) => {
                 format!("some connect directly, and only root can read the firewall of {member}")
             }
+            MissingTest::Repository(member) => format!("pgbackrest info gave no answer on {member}; try it there"),
+            MissingTest::RepositoryHost(member) => format!("check that the repository's host knows {member}"),
+            MissingTest::Databases(member) => format!("not every database on {member} was logged in to"),
+            MissingTest::HostName(name) => format!("the name {name} in pg_hba.conf was not resolved there"),
+            MissingTest::PoolerRetry(address) => format!("the pooler at {address} has just lost its server; try again"),
             MissingTest::InPod => "needs a capture from inside each pod".to_owned(),
             MissingTest::Comparison => "only a live run with --ssh compares the hosts".to_owned(),
             MissingTest::Progress => "add --sql-sample 1 to watch its WAL receivers".to_owned(),

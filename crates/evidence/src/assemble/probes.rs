@@ -26,6 +26,10 @@ impl Assembly {
         of_members.into_iter().for_each(|(file, probe)| self.add_member_probe(&file, probe));
         self.add_lost_probes(&files);
         tools.into_iter().for_each(|(file, probe)| self.add_tool_probe(file, probe));
+        for cluster in &mut self.snapshot.clusters {
+            cluster.probes.resolve_hba_names();
+            cluster.mark_waiting_poolers();
+        }
         let mut crowded = Vec::new();
         for cluster in self.snapshot.clusters.iter_mut().filter(|cluster| MAX_PROBES < cluster.probes.len()) {
             cluster.probes = Probes::default();

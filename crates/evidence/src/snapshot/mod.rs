@@ -244,6 +244,8 @@ pub struct ClusterSnapshot {
     pub logs: Option<Box<Material>>,
     /// The standbys for which those logs show whether they stream.
     pub logged_streams: BTreeSet<String>,
+    /// What those logs show of each member's storage.
+    pub logged_storage: BTreeMap<String, crate::logged_storage::LoggedStorage>,
     /// The incidents in those logs that have not ended.
     pub logged: Vec<Problem>,
     /// What those void that the state does not show.

@@ -14,6 +14,9 @@ use crate::tools;
 /// Samples that are closer together give no usable rate.
 const SHORTEST_INTERVAL_SECONDS: f64 = 0.2;
 
+/// The default of `wal_receiver_status_interval`.
+const USUAL_REPORT_SECONDS: f64 = 10.0;
+
 /// The kinds of tool probes that show how clients reach the cluster.
 const CLIENT_PATH: [&str; 4] = ["dsn", "haproxy", "pgbouncer", "vip_manager"];
 
@@ -141,6 +144,24 @@ impl Probes {
     pub fn replay_backlog_bytes(&self, member: &str) -> Option<f64> {
         let last = self.sql.get(member)?.sections.get("sample")?.as_array()?.last()?;
         Some((last["written"].as_f64()? - last["replayed"].as_f64()?).max(0.0))
+    }
+
+    /// The rows of `senders` for the standbys of this server that have missed more than two of their reports.
+    pub fn silent_standbys(&self, upstream: &str) -> Vec<&Value> {
+        let Some(own) = self.sql.get(upstream) else { return Vec::new() };
+        let is_overdue = |sender: &Value| {
+            let standby = self.sql.get(sender["name"].as_str()?)?;
+            let interval = standby.field("settings", "wal_receiver_status_interval")["setting"].as_str();
+            let interval = interval.map_or(Some(USUAL_REPORT_SECONDS), |text| text.parse().ok())?;
+            // A report has the time of the standby's clock.
+            let behind = (read_at(own)? - read_at(standby)?).max(0.0);
+            let limit = 2.0 * interval + USUAL_REPORT_SECONDS;
+            Some(0.0 < interval && limit < sender["silent_seconds"].as_f64()? - behind)
+        };
+        let senders = own.sections.get("senders").and_then(Value::as_array).into_iter().flatten();
+        senders
+            .filter(|it| it["state"] == "streaming" && it["is_logical"] == false && is_overdue(it) == Some(true))
+            .collect()
     }
 
     /// The longest time that a proxy takes to notice a new leader.

@@ -1,10 +1,10 @@
 //! Runs another program for a limited time, and reads its output as a stream.
 
 use std::collections::BTreeSet;
-use std::io::{self, Cursor, ErrorKind, Read};
+use std::io::{self, Cursor, ErrorKind, Read, Write as _};
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -44,15 +44,29 @@ impl ChildProcess {
     ///
     /// It is not installed, or the operating system refuses.
     pub fn start(command: &mut Command, limit: Duration) -> io::Result<Self> {
+        Self::start_with_input(command, limit, None)
+    }
+
+    /// The same with these bytes on its standard input.
+    ///
+    /// # Errors
+    ///
+    /// Those of [`Self::start`].
+    pub fn start_with_input(command: &mut Command, limit: Duration, input: Option<Arc<[u8]>>) -> io::Result<Self> {
         let mut running = running();
-        let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        command.stdin(if input.is_some() { Stdio::piped() } else { Stdio::null() });
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
         running.insert(child.id());
         drop(running);
-        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+        let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
         let (output_sender, output) = sync_channel(4);
         let (error_sender, errors) = sync_channel(1);
         let process = Self { child, deadline: Instant::now() + limit, output, unread: Cursor::default(), errors };
         // The threads are never joined, because a grandchild can keep the pipes open.
+        if let Some((mut stdin, input)) = stdin.zip(input) {
+            // A program that stops reading says why in its exit code.
+            thread::Builder::new().spawn(move || stdin.write_all(&input))?;
+        }
         thread::Builder::new()
             .spawn(move || read_chunks(stdout, |chunk| output_sender.send(chunk.to_vec()).is_ok()))?;
         thread::Builder::new().spawn(move || {

@@ -19,17 +19,31 @@ const LOGIN_REASONS: [(&str, LoginFailure); 9] = [
     ("pg_hba.conf", LoginFailure::Credentials),
 ];
 
-/// The probes in a text. Each failed login has its kind and each unread host its member, whichever release wrote it.
+/// How the reason of a client's failed login began in the releases that did not store who had refused it.
+const REFUSALS: [(&str, &str); 5] = [
+    ("it refuses the password", "password"),
+    ("it refuses the role", "role"),
+    ("it refuses the login, as PgBouncer", "pooler"),
+    ("it answers with SQLSTATE 08P01", "pooler"),
+    ("it answers with SQLSTATE", "database"),
+];
+
+/// The errors that only show a lack of rights or of time. The script of `patrolint sql` stores them like any other.
+const SQLSTATES_OF_READER: [&str; 3] = ["42501", "55P03", "57014"];
+
+/// The probes in a text. Each failed login has its kind, each failed query its SQLSTATE and each unread host its member,
+/// whichever release wrote it.
 ///
 /// # Errors
 ///
 /// A line of a probe is damaged, or of a newer format.
 pub fn read_probes(text: &str) -> Result<Vec<Probe>, ProbeError> {
     let mut probes = Probe::read_all(text, login_failure)?;
-    let logins = probes.iter_mut().filter_map(|probe| probe.sections.get_mut("dsn")?.get_mut("attempts"));
-    for attempt in logins.filter_map(Value::as_array_mut).flatten().filter_map(Value::as_object_mut) {
-        if let Some(kind) = attempt.get("error").and_then(Value::as_str).map(login_failure) {
-            attempt.entry("failure").or_insert_with(|| json!(kind));
+    probes.iter_mut().for_each(add_sqlstates);
+    for login in probes.iter_mut().filter_map(|probe| probe.sections.get_mut("dsn")) {
+        add_kind_of_failure(login);
+        for list in ["attempts", "refused"] {
+            login.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten().for_each(add_kind_of_failure);
         }
     }
     for unread in probes.iter_mut().filter_map(|probe| probe.sections.get_mut("unread")?.as_object_mut()) {
@@ -38,6 +52,24 @@ pub fn read_probes(text: &str) -> Result<Vec<Probe>, ProbeError> {
         }
     }
     Ok(probes)
+}
+
+fn add_sqlstates(probe: &mut Probe) {
+    for (section, reason) in &probe.errors {
+        let state = reason.split_once("SQLSTATE ").map(|(_, state)| state);
+        if let Some(state) = state.filter(|state| state.len() == 5 && !SQLSTATES_OF_READER.contains(state)) {
+            probe.sqlstates.entry(section.clone()).or_insert_with(|| state.to_owned());
+        }
+    }
+}
+
+fn add_kind_of_failure(login: &mut Value) {
+    let Some(login) = login.as_object_mut() else { return };
+    let Some(reason) = login.get("error").and_then(Value::as_str) else { return };
+    let refusal = REFUSALS.iter().find(|(start, _)| reason.starts_with(start)).map(|(_, refusal)| *refusal);
+    let failure = login_failure(reason);
+    login.entry("failure").or_insert_with(|| json!(failure));
+    login.entry("refusal").or_insert_with(|| json!(refusal));
 }
 
 /// The kind of a failed login of which only the reason was stored.

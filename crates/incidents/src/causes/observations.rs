@@ -378,6 +378,21 @@ impl Observations {
         Some(line)
     }
 
+    /// Whether its line, or the first line of its series, is the refusal of a login.
+    pub(super) fn is_refused_login(&self, index: usize) -> bool {
+        const REFUSALS: [&str; 7] = [
+            "postgres.password_failed",
+            "postgres.not_in_hba",
+            "postgres.rejected_by_hba",
+            "postgres.peer_failed",
+            "postgres.role_missing",
+            "postgres.login_not_permitted",
+            "postgres.tls_handshake_failed",
+        ];
+        let line = &self.all[self.all[index].interval.as_ref().map_or(index, |(_, events)| events[0])];
+        line.event.id.is_some_and(|id| REFUSALS.contains(&id))
+    }
+
     fn add_episode(&mut self, incident: &Incident) {
         let (leader, period) = (incident.leader.as_deref(), Period::of_incident(incident));
         let is_requested = incident.is_requested();

@@ -140,6 +140,8 @@ pub struct ChainLink {
     pub(crate) can_stop_primary: bool,
     /// Whether it is a new, repeating error that no page explains.
     pub(crate) is_error_series: bool,
+    /// Whether its message is the refusal of a login.
+    pub(crate) is_refused_login: bool,
     /// Whether it stands for many short failures, with a recovery after each.
     pub(crate) is_flapping: bool,
     /// Whether the input shows no end of it.

@@ -248,7 +248,7 @@ impl Report {
     /// The worst harm. If the present was observed, it decides, and past incidents do not.
     pub fn answer(&self) -> Answer {
         if let Some(status) = &self.present {
-            return status.condition.answer();
+            return status.answer();
         }
         let failures = self.failed().map(|it| IncidentFacts {
             is_harming: if repeats_a_finding(it) { self.is_state_broken } else { it.1.is_harming() },

@@ -18,6 +18,7 @@ use crate::diagnosis::refusal;
 use crate::diagnosis::report::Report;
 use crate::diagnosis::{Evidence, Incident, Outcome, Possible, key_changes, logs_read, timeline, words};
 use crate::present::text;
+use crate::status::text as status_text;
 use crate::ticket::possible_bugs::writers;
 
 /// So wide are the titles at the left.
@@ -46,11 +47,12 @@ pub fn document(report: &Report, detail: Detail) -> Document<'static> {
         return history(report, detail);
     };
     let is_whole = detail == Detail::Full || report.has_timeline;
-    let verdict = report.answer().assess(Some(&report.coverage));
-    let mut out = text::document(report, status, verdict, detail, !is_whole);
+    let mut out = text::document(report, status, detail, !is_whole);
     if is_whole {
+        out.gap();
         out.append(history(report, detail));
     }
+    status_text::add_footer(status, detail, &mut out);
     out
 }
 

@@ -38,7 +38,7 @@ pub(crate) fn end_incidents(
 ) -> bool {
     let [cluster] = snapshot.clusters.as_slice() else { return false };
     let Some(taken_at) = cluster.taken_at.filter(|_| cluster.is_read_at_once) else { return false };
-    let end = end_of_logs(diagnosis);
+    let end = diagnosis.material.timeline.last_stamp();
     let is_earlier = |end: Stamp| {
         let margin = if end.offset_seconds().is_some() { COLLECTION_SECONDS } else { ZONE_SECONDS };
         end.seconds() <= taken_at + margin
@@ -54,8 +54,7 @@ pub(crate) fn end_incidents(
     let condition = Condition::of(cluster, &world, problems);
     let config = world.read_by_leader().config();
     let longest_loop = (config.loop_wait_seconds + config.retry_timeout_seconds) as f64;
-    // Without a zone, the logs can be compared only with their own end.
-    let now = end.filter(|end| end.offset_seconds().is_none()).map_or(taken_at, Stamp::seconds);
+    let now = diagnosis.material.timeline.time_of_reading(taken_at);
     for (incident, explanation) in diagnosis.incidents.iter().zip(explanations) {
         let times = explanation.chain.iter().flat_map(|link| link.until.or(link.time));
         let last_seen = times.chain(incident.until).chain(incident.time).map(Stamp::seconds).reduce(f64::max);
@@ -83,11 +82,6 @@ pub(crate) fn confirm_incidents(incidents: &[Incident], explanations: &mut [Expl
     }
 }
 
-fn end_of_logs(diagnosis: &Diagnosis) -> Option<Stamp> {
-    let times = diagnosis.material.timeline.events.iter().filter_map(|event| event.until.or(event.time));
-    times.max_by_key(|time| time.micros())
-}
-
 fn has_ended(
     condition: &Condition,
     cluster: &ClusterSnapshot,
@@ -95,20 +89,27 @@ fn has_ended(
     explanation: &Explanation,
     is_still_logged: bool,
 ) -> bool {
+    // Errors that keep coming can be those of an application. They count only while no writing transaction commits.
+    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
+    let commits = cluster.leader().map_or(Truth::Unknown, |leader| cluster.probes.has_commits(leader));
     // None of the six questions is about these, so only their silence tells.
     if explanation.is_advisory() {
-        return !is_still_logged && !explanation.chain.iter().any(|link| link.blocks_start && link.is_ongoing);
+        let is_quiet = !is_still_logged || (is_series && commits == Truth::Yes);
+        return is_quiet && !explanation.chain.iter().any(|link| link.blocks_start && link.is_ongoing);
     }
     let members = explanation.chain.iter().flat_map(|link| &link.member).chain(&incident.nodes);
     let mut members = members.filter(|name| condition.members.contains_key(*name));
     let is_yes = |question| condition.answer_to(question) == Truth::Yes;
-    // Errors that keep coming can be those of the applications.
-    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
     match if is_series { HealthQuestion::Writes } else { question_of(incident.action) } {
-        // The login of a superuser does not show that the applications get in.
         HealthQuestion::Writes => {
             let is_denied = condition.answer_to(HealthQuestion::Writes) == Truth::No;
-            !is_denied && is_yes(HealthQuestion::Primary) && (cluster.takes_client_writes || !is_still_logged)
+            // The clients' own login shows that refused logins are somebody else's. It shows nothing about writes.
+            let is_of_others =
+                cluster.takes_client_writes && explanation.chain.iter().all(|link| link.is_refused_login);
+            // Any other failure to write is one that the state would show.
+            let is_refuted = !is_series && is_yes(HealthQuestion::Writes);
+            let has_ended = commits == Truth::Yes || is_of_others || is_refuted || !is_still_logged;
+            !is_denied && is_yes(HealthQuestion::Primary) && has_ended
         }
         HealthQuestion::Members | HealthQuestion::Changes => match members.next() {
             Some(first) => condition.works(first) && members.all(|name| condition.works(name)),
@@ -143,6 +144,8 @@ pub(crate) fn logged_problem(
     let guarantee = if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health };
     let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
     let mut command_lines = Vec::from_iter(fix.and_then(|fix| fix.run.clone()));
+    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
+    let has_no_commits = cluster.leader().is_some_and(|leader| cluster.probes.has_commits(leader) == Truth::No);
     command_lines.iter_mut().for_each(|line| line.keep_members(|name| cluster.has_member(name)));
     Some(Problem {
         command_lines,
@@ -154,7 +157,11 @@ pub(crate) fn logged_problem(
         subject: explanation.chain.iter().filter_map(|link| link.member.clone()).collect(),
         voids: Vec::from_iter(is_harming.then(|| (guarantee, member.clone()))),
         member,
-        denies: is_harming.then(|| question_of(incident.action)),
+        denies: if is_series && has_no_commits {
+            Some(HealthQuestion::Writes)
+        } else {
+            is_harming.then(|| question_of(incident.action))
+        },
         is_error: is_harming,
         is_transient: true,
         is_logged: true,

@@ -1,9 +1,8 @@
-//! A diagnosis of a cluster whose present was observed: the condition first, and then each incident on one line.
+//! A diagnosis of a cluster whose present was observed: the answer of `status`, and below it each incident on one line.
 
 use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::document::{Document, Role};
 use patrolint_answer::phrase::counted;
-use patrolint_answer::verdict::Assessment;
 
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::report::{Report, repeats_a_finding};
@@ -14,21 +13,20 @@ use crate::status::Status;
 /// So many of the last incidents are listed.
 const LISTED_INCIDENTS: usize = 5;
 
-pub(crate) fn document(
-    report: &Report,
-    status: &Status,
-    verdict: Assessment,
-    detail: Detail,
-    lists_incidents: bool,
-) -> Document<'static> {
+pub(crate) fn document(report: &Report, status: &Status, detail: Detail, lists_incidents: bool) -> Document<'static> {
     let logged = report.explained().zip(1..).filter(|(it, _)| !repeats_a_finding(*it));
     let logged = Vec::from_iter(logged);
-    let mut out = status::text::condition(status, verdict, &history(report, &logged), detail);
+    let mut out = status::text::answer(status, detail);
     if detail == Detail::Brief || !lists_incidents {
         return out;
     }
+    out.gap();
     // During a failure, the past must not push the advice off the screen.
-    let count = if verdict.is_good() || verdict.is_undetermined() { LISTED_INCIDENTS } else { 0 };
+    let has_failure = status.condition.failure().is_some();
+    if !has_failure {
+        out.paragraph(2, 2, history(report, &logged));
+    }
+    let count = if has_failure { 0 } else { LISTED_INCIDENTS };
     for ((incident, explanation), number) in &logged[logged.len().saturating_sub(count)..] {
         let time = incident.time.map(|time| time.civil().strftime("%H:%M:%S  ").to_string()).unwrap_or_default();
         out.line(Role::Field, 2, format!("{number:>2}  {time}"), Some(16), in_one_line(incident, explanation));

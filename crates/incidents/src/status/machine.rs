@@ -1,6 +1,7 @@
 //! The status for programs and monitoring systems; `schemas/status.schema.json` describes the JSON.
 
 use serde::Serialize;
+use strum::VariantArray as _;
 
 use patrolint_answer::claims::writers::ClaimDocument;
 use patrolint_answer::coverage::unknowns::ChecksDocument;
@@ -124,18 +125,14 @@ pub(crate) struct ConditionDocument {
 
 impl ConditionDocument {
     pub(crate) fn of(status: &Status) -> Self {
-        let (answer, failure) = (|question| status.condition.answer_to(question), status.condition.failure());
+        let (answer, failure) = (|question| status.answer_to(question), status.condition.failure());
         Self {
             dcs: answer(HealthQuestion::Dcs),
             primary: answer(HealthQuestion::Primary),
             writes: answer(HealthQuestion::Writes),
             members: answer(HealthQuestion::Members),
             changes: answer(HealthQuestion::Changes),
-            reserve: match (answer(HealthQuestion::Reserve), Outlook::of(&status.crash)) {
-                (Truth::Yes, Outlook::Unknown) => Truth::Unknown,
-                (_, Outlook::Refused | Outlook::Unsafe) => Truth::No,
-                (answer, _) => answer,
-            },
+            reserve: answer(HealthQuestion::Reserve),
             cause: failure.as_ref().and_then(|it| Some(it.cause?.code.clone())),
             failure: failure.map(|it| it.headline.code.clone()),
         }
@@ -230,9 +227,34 @@ pub fn service(status: &Status, format: Format) -> Service {
     service.details.extend(status.incidents.iter().map(|it| format!("{}: {}", it.code, it.message)));
     add_to_service(&status.coverage, &mut service);
     if format == Format::Prometheus {
+        service.metrics.extend(condition_metrics(status));
         add_metrics(&status.coverage, status.overview.taken_at, &mut service);
     }
     service
+}
+
+/// One metric for each of the six questions.
+fn condition_metrics(status: &Status) -> impl Iterator<Item = Metric> {
+    HealthQuestion::VARIANTS.iter().map(|question| {
+        let (name, help) = match question {
+            HealthQuestion::Dcs => ("condition_dcs", "Does the DCS work? 0 no, 1 yes, 2 unknown."),
+            HealthQuestion::Primary => {
+                ("condition_primary", "Is there exactly one primary, with the leader key? 0 no, 1 yes, 2 unknown.")
+            }
+            HealthQuestion::Writes => ("condition_writes", "Can clients write? 0 no, 1 yes, 2 unknown."),
+            HealthQuestion::Members => {
+                ("condition_members", "Does every member run and follow? 0 no, 1 yes, 2 unknown.")
+            }
+            HealthQuestion::Changes => {
+                ("condition_changes", "Has every change that began also ended? 0 no, 1 yes, 2 unknown.")
+            }
+            HealthQuestion::Reserve => {
+                ("condition_reserve", "Would the cluster survive the next failure? 0 no, 1 yes, 2 unknown.")
+            }
+        };
+        let value = status.answer_to(*question).known().map_or(2, u64::from);
+        Metric { name, help, labels: Vec::new(), value }
+    })
 }
 
 fn lag_bytes(facts: &[Known]) -> Option<u64> {

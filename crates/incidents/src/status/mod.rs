@@ -25,10 +25,12 @@ use patrolint_evidence::snapshot::ClusterSnapshot;
 use patrolint_lint::check;
 use patrolint_lint::check::grouping::merged;
 use patrolint_lint::problems::statement;
+use patrolint_model::condition::HealthQuestion;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::probe::Probe;
 use patrolint_model::problem::{Problem, VoidedGuarantee};
 use patrolint_model::severity::Severity;
+use patrolint_model::truth::Truth;
 use patrolint_model::unknown::UnknownKind;
 
 /// What `patrolint status` reports.
@@ -51,8 +53,8 @@ pub struct Status {
     versions: BTreeMap<String, String>,
     /// Whether the input shows who leads and which members there are.
     has_state: bool,
-    /// Whether the input has logs, which `diagnose` reads better.
-    has_logs: bool,
+    /// Whether the input has logs whose history this answer leaves to `diagnose`.
+    pub(crate) has_untold_logs: bool,
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
@@ -123,6 +125,8 @@ impl Status {
         let (mut findings, others): (Vec<_>, Vec<_>) = serious
             .cloned()
             .partition(|it| it.severity == Severity::Error || !it.voids.is_empty() || is_about_state(it));
+        // What the logs still warn of belongs to the present, too. Their errors are among the incidents.
+        findings.extend(cluster.logged.iter().filter(|it| cluster.is_present_observed && !it.is_error).cloned());
         findings.sort_by_cached_key(|problem| {
             let gravest = problem.voids.iter().map(|(it, _)| (!it.is_of_the_present(), *it)).min();
             (Reverse((problem.is_broken_now(), problem.severity, gravest.is_some())), gravest)
@@ -131,7 +135,7 @@ impl Status {
         let version = |(name, probe): (&String, &Probe)| {
             Some((name.clone(), probe.field("server", "version").as_str()?.to_owned()))
         };
-        let mut coverage = report.coverage_on(&[Premise::Streams]);
+        let mut coverage = report.coverage_on(&[Premise::Streams, Premise::Writes]);
         report.add_probe_checks(cluster, &mut coverage);
         Self {
             condition,
@@ -144,7 +148,7 @@ impl Status {
                 let may_hide_leader = dcs.lacks_leader_object() || (dcs.is_list_of_members() && !dcs.settles("leader"));
                 dcs.settles_state() && !may_hide_leader
             }),
-            has_logs: report.snapshot.has_logs,
+            has_untold_logs: report.snapshot.has_logs && !cluster.is_present_observed,
             overview,
             group: cluster.group,
             crash,
@@ -172,6 +176,16 @@ impl Status {
             has_problems: !self.findings.is_empty() || !self.not_running().is_empty(),
             predictions: [&self.crash, &self.switchover],
         })
+    }
+
+    /// The answer to one of the six questions. The last one also depends on what a crash of the leader would do.
+    pub(crate) fn answer_to(&self, question: HealthQuestion) -> Truth {
+        match (self.condition.answer_to(question), Outlook::of(&self.crash)) {
+            (answer, _) if question != HealthQuestion::Reserve => answer,
+            (Truth::Yes, Outlook::Unknown) => Truth::Unknown,
+            (_, Outlook::Refused | Outlook::Unsafe) => Truth::No,
+            (answer, _) => answer,
+        }
     }
 
     /// The verdict, which takes the coverage into account.

@@ -35,7 +35,7 @@ pub(super) fn add(
 }
 
 /// The help of a problem, and the notes that can state its risk.
-pub(super) fn add_advice(advised: &Problem, out: &mut Document<'_>) {
+fn add_advice(advised: &Problem, out: &mut Document<'_>) {
     advised.help.iter().for_each(|help| add_help(out, "Do", &one_line(help)));
     // The help of a finding has its commands in it.
     if advised.is_logged {
@@ -46,7 +46,7 @@ pub(super) fn add_advice(advised: &Problem, out: &mut Document<'_>) {
     }
 }
 
-pub(super) fn add_others(others: &[&Problem], unlisted: usize, out: &mut Document<'_>) {
+fn add_others(others: &[&Problem], unlisted: usize, out: &mut Document<'_>) {
     let (listed, rest) = others.split_at(others.len().min(LISTED_OTHERS));
     let rest = rest.len() + unlisted;
     let rest = (0 < rest).then(|| format!("-v lists {}.", counted(rest, "more problem")));

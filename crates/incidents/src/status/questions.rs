@@ -11,13 +11,6 @@ use patrolint_model::unknown::{Unknown, UnknownKind};
 use crate::status::Status;
 use crate::ticket::UNREAD_SENTENCES;
 
-/// Whether something has failed in the only cluster.
-pub fn has_failure(analysis: &Analysis) -> bool {
-    let Ok(cluster) = analysis.cluster() else { return false };
-    cluster.refuses_writes()
-        || Condition::of(cluster, analysis.world(cluster), &analysis.check().findings).failure().is_some()
-}
-
 /// Whether the cluster is healthy, whether a failover and a switchover would work, and what to do first.
 /// `findings` is the result of [`Analysis::check`].
 ///

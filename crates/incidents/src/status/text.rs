@@ -1,25 +1,22 @@
 //! The status for people.
 
+use patrolint_answer::condition::Failure;
 use patrolint_answer::coverage::add_to_document;
 use patrolint_answer::coverage::unknowns::check_rows;
 use patrolint_answer::document::palette::Tone;
 use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::document::{Block, Cell, Document};
-use patrolint_answer::phrase::{counted, listed, sentence, size};
+use patrolint_answer::phrase::{counted, sentence, size};
 use patrolint_answer::prediction::reason::refusal;
 use patrolint_answer::prediction::words::lookup;
-use patrolint_answer::quorum::words::cluster_subject;
 use patrolint_answer::sites;
-use patrolint_answer::verdict::Assessment;
 use patrolint_answer::verdict::codes::State;
 use patrolint_evidence::overview::{Known, Topic};
 use patrolint_evidence::snapshot::UNNAMED;
 use patrolint_lint::check::help::{add_help, add_notes};
 use patrolint_lint::problems::{add_findings, label, statement};
-use patrolint_model::condition::HealthQuestion;
 use patrolint_model::source_map::one_line;
 use patrolint_model::time::postgres_time;
-use patrolint_model::truth::Truth;
 
 use crate::status::{Outlook, Status, fact, outage, words};
 
@@ -39,14 +36,36 @@ const TITLE_WIDTH: usize = 16;
 
 /// The verdict, the members, the predictions, the problems, and what was checked.
 pub fn document(status: &Status, detail: Detail) -> Document<'static> {
+    let mut out = answer(status, detail);
+    let is_unexplained = status.condition.failure().is_some_and(|it| it.cause.is_none() && it.headline.is_logged);
+    if is_unexplained && is_outage_screen(status, detail) {
+        out.field("Logs", POINTER_TO_DIAGNOSE);
+    }
+    add_footer(status, detail, &mut out);
+    out
+}
+
+/// What was checked, and what was not.
+pub(crate) fn add_footer(status: &Status, detail: Detail, out: &mut Document<'_>) {
+    if is_outage_screen(status, detail) {
+        return add_to_document(&status.coverage_beside_failure(), 2, detail, out);
+    }
+    if detail != Detail::Brief {
+        out.gap();
+    }
+    add_to_document(&status.coverage, 2, detail, out);
+}
+
+/// During a failure, what would happen at the next one is no news.
+fn is_outage_screen(status: &Status, detail: Detail) -> bool {
+    detail == Detail::Usual && status.state() != State::Unknown && status.condition.failure().is_some()
+}
+
+/// All that stands above the footer. A diagnosis of a live cluster begins with it, too.
+pub(crate) fn answer(status: &Status, detail: Detail) -> Document<'static> {
     let (mut out, state) = (Document::default(), status.state());
-    if detail == Detail::Usual && state != State::Unknown && status.condition.failure().is_some() {
-        let mut out = condition(status, status.assessment(), "", detail);
-        if status.condition.failure().is_some_and(|it| it.cause.is_none() && it.headline.is_logged) {
-            out.field("Logs", POINTER_TO_DIAGNOSE);
-        }
-        add_to_document(&status.coverage_beside_failure(), 2, detail, &mut out);
-        return out;
+    if let Some(failure) = status.condition.failure().filter(|_| is_outage_screen(status, detail)) {
+        return outage_screen(status, &failure);
     }
     out.verdict(status.assessment().cell(), &one_line(&words::summary(status)));
     out.titles = (2, TITLE_WIDTH);
@@ -65,7 +84,7 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
         }
         add_findings("Incident", &Vec::from_iter(&status.incidents), &mut out);
         add_problems(status, detail, &mut out);
-        if status.has_logs && status.incidents.is_empty() {
+        if status.has_untold_logs && status.incidents.is_empty() {
             out.field("Logs", POINTER_TO_DIAGNOSE);
         }
         if state == State::Unknown {
@@ -82,41 +101,15 @@ pub fn document(status: &Status, detail: Detail) -> Document<'static> {
     for (title, text) in check_rows(&status.coverage, detail) {
         out.field(if std::mem::replace(&mut last, title) == title { "" } else { title }, text);
     }
-    if detail != Detail::Brief {
-        out.gap();
-    }
-    add_to_document(&status.coverage, 2, detail, &mut out);
     out
 }
 
-/// The answer to "does it work?". `history` is a sentence on the past, for a cluster that does.
-pub(crate) fn condition(status: &Status, verdict: Assessment, history: &str, detail: Detail) -> Document<'static> {
-    let (mut out, failure) = (Document::default(), status.condition.failure());
-    let (cluster, risks) = (cluster_subject(&status.overview.scope), Vec::from_iter(status.condition.denials()));
-    let headline = match (&failure, risks.first(), status.not_running().as_slice()) {
-        (Some(failure), ..) => words::headline(status, failure.headline),
-        (None, Some(risk), _) => format!("{cluster} works now, but it is at risk. {}", statement(risk)),
-        (None, None, names @ [_, ..]) => format!("{cluster} has no running PostgreSQL on {}.", listed(names)),
-        _ if verdict.is_undetermined() => format!("{cluster} has a primary, but not everything could be checked."),
-        _ if status.condition.answer_to(HealthQuestion::Writes) == Truth::Yes => {
-            format!("{cluster} works now. {history}")
-        }
-        _ => format!("{cluster} looks healthy now, but PostgreSQL was not checked. {history}"),
-    };
-    out.verdict(verdict.cell(), &one_line(&headline));
-    if detail == Detail::Brief {
-        return out;
-    }
+fn outage_screen(status: &Status, failure: &Failure<'_>) -> Document<'static> {
+    let mut out = Document::default();
+    out.verdict(status.assessment().cell(), &one_line(&words::headline(status, failure.headline)));
     out.gap();
     out.titles = (2, outage::TITLE_WIDTH);
-    match (&failure, risks.split_first()) {
-        (Some(failure), _) => outage::add(status, failure, &mut out),
-        (None, Some((risk, others))) => {
-            outage::add_advice(risk, &mut out);
-            outage::add_others(others, 0, &mut out);
-        }
-        (None, None) => return out,
-    }
+    outage::add(status, failure, &mut out);
     out.gap();
     if (1..=LISTED_MEMBERS).contains(&status.overview.members.len()) {
         out.push(member_table(status));

@@ -664,6 +664,7 @@ impl<'a> Scene<'a> {
             mapping([("name", Value::from(*name)), ("may_be_primary", it.may_be_second_primary().into())])
         });
         put("former_leaders", former.collect());
+        put("removed_slots", cluster.removed_slots().into_iter().collect());
         let is_replica =
             |name: &str| self.leader().is_some_and(|leader| leader != name) && cluster.rest.contains_key(name);
         let down = self.records().iter().filter(|(name, it)| it.is_down() && is_replica(name));
@@ -799,6 +800,9 @@ impl<'a> Scene<'a> {
                 "login_error",
                 self.cluster.and_then(|it| it.failed_login(&member.name)).map(|login| login.reason.into()),
             );
+            let storage = self.cluster.and_then(|it| it.logged_storage.get(&member.name)).cloned().unwrap_or_default();
+            put("logged_damage", Some(storage.damage.unwrap_or_default().into()));
+            put("logged_write_failure", Some(storage.write_failure.unwrap_or_default().into()));
             put("is_down", Some(record.is_down().into()));
             put("has_api_url", Some(member.api_url.is_some().into()));
             if let Ok(tags) = &member.tags {
@@ -1011,7 +1015,7 @@ fn cluster_name<'a>(snapshot: &'a Snapshot, configuration: &'a LocalConfiguratio
 }
 
 /// The names of [`Scene::member_value`].
-pub(crate) const MEMBER: [&str; 30] = [
+pub(crate) const MEMBER: [&str; 32] = [
     "name",
     "is_leader",
     "key",
@@ -1042,6 +1046,8 @@ pub(crate) const MEMBER: [&str; 30] = [
     "accepts_clients",
     "is_down",
     "login_error",
+    "logged_damage",
+    "logged_write_failure",
 ];
 
 /// The names of [`effective_value`].

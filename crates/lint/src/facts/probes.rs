@@ -92,7 +92,11 @@ fn role_facts(member: Option<&MemberRoles>) -> Json {
 }
 
 fn derived(cluster: &ClusterSnapshot, name: &str, probe: &Probe) -> Json {
-    let mut facts = json!({});
+    let mut facts = json!({
+        "stuck_writes": cluster.probes.stuck_writes(name),
+        "silent_standbys": cluster.probes.silent_standbys(name),
+        "failed_queries": failed_queries(probe),
+    });
     if let Some(in_recovery) = probe.field("server", "in_recovery").as_bool() {
         facts["is_primary"] = (!in_recovery).into();
     }
@@ -103,6 +107,15 @@ fn derived(cluster: &ClusterSnapshot, name: &str, probe: &Probe) -> Json {
         });
     }
     facts
+}
+
+/// The sections that the server has answered with an error of its own, by its SQLSTATE.
+fn failed_queries(probe: &Probe) -> Vec<Json> {
+    let mut by_state = BTreeMap::<&str, Vec<&str>>::new();
+    for (section, state) in &probe.sqlstates {
+        by_state.entry(state).or_default().push(section);
+    }
+    by_state.into_iter().map(|(state, sections)| json!({"name": state, "sections": sections})).collect()
 }
 
 fn addresses(cluster: &ClusterSnapshot, name: &str) -> Option<Json> {

@@ -13,7 +13,7 @@ use crate::pages::page::{Each, Page};
 use crate::{expression, facts};
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 33] = [
+const EVERYWHERE: [&str; 34] = [
     "answers",
     "citus_group",
     "configurations",
@@ -27,6 +27,7 @@ const EVERYWHERE: [&str; 33] = [
     "failover",
     "failsafe",
     "former_leaders",
+    "removed_slots",
     "history",
     "initialize",
     "is_dcs_empty",

@@ -12,7 +12,7 @@
 //! - `text session.txt`: commands with what psql, pg_controldata, etcdctl or curl printed, about the cluster above;
 //! - `yaml patrolint.yml` and `json baseline.json`: what the user decided about findings;
 //! - `yaml sql:pg1` and `yaml host:pg1`: the sections of a probe; `yaml tool:dsn`: the facts of another program;
-//!   `text file:haproxy.cfg`: a file of another program;
+//!   `text file:haproxy.cfg`: a file of another program; `text log:pg1`: the end of a member's log of PostgreSQL;
 //! - `json rest:pg2`: the body of `GET /patroni` of a member; `text rest:pg2 unreachable`: the reason why it has none,
 //!   and `text sql:pg2 unreachable` and `text dcs unreachable` the same for a login and for the DCS.
 //!
@@ -22,6 +22,7 @@
 //! heading may name a release to assume, the day, or another DCS than etcd: `## Bad (Patroni 3.1.2)`, `## Bad (PostgreSQL 16)`,
 //! `## Bad (on 2027-04-01)`, `## Bad (in consul)`. With `(live)`, the inputs count as read at once.
 
+use patrolint_evidence::logged_storage;
 use patrolint_evidence::snapshot::Incomplete;
 use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Dcs, LocalConfiguration, RestAnswer, Snapshot};
@@ -199,6 +200,8 @@ impl Example {
                     .insert(member.to_owned(), FailedLogin::new(login_failure(text.trim()), text.trim()));
             } else if let Some((owner, probes)) = probes(name, text) {
                 probes.into_iter().for_each(|probe| cluster.probes.add(owner.to_owned(), probe));
+            } else if let Some(member) = name.strip_prefix("log:") {
+                cluster.logged_storage.extend(logged_storage::of_log(member, text));
             } else if name == "dcs unreachable" {
                 cluster.dcs_unreachable = Some(text.clone());
             } else if name == SESSION {
@@ -357,7 +360,12 @@ fn probes<'a>(name: &'a str, text: &str) -> Option<(&'a str, Vec<Probe>)> {
     let facts = || yaml::parse(SourceId(0), text).map(|tree| plain_json(&tree)).unwrap_or_default();
     let of_member = |layer| Probe { sections: facts().as_object().cloned().unwrap_or_default(), ..Probe::new(layer) };
     let probes = match kind {
-        "sql" => vec![of_member(ProbeLayer::Sql)],
+        "sql" => {
+            let mut probe = of_member(ProbeLayer::Sql);
+            let failed = probe.sections.remove("sqlstates");
+            probe.sqlstates = failed.and_then(|it| serde_json::from_value(it).ok()).unwrap_or_default();
+            vec![probe]
+        }
         "host" => vec![of_member(ProbeLayer::Host)],
         "tool" => vec![Probe::of_tool(owner, facts())],
         "file" => {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::future::{join, join_all};
 use serde_json::{Value, json};
 use tokio::net::lookup_host;
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use patrolint_formats::haproxy;
 use patrolint_formats::haproxy::Backend;
@@ -15,12 +15,14 @@ use patrolint_model::probe::Probe;
 use crate::capture::proxy::{Proxy, authority};
 use crate::client::OnlineError;
 use crate::client::address::{Address, Voucher};
+use crate::client::deadline::TimeLimit;
 use crate::client::postgresql::login::{Login, Parameters};
 use crate::client::postgresql::{Purpose, Server, Session, SqlError};
 use crate::connection::{connection_string, server};
 
 const MAX_HOSTS: usize = 10;
 const MAX_ROUTES: usize = 32;
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 const QUERY: &str = "SELECT json_build_object('in_recovery', pg_is_in_recovery(), \
                      'read_only', current_setting('default_transaction_read_only')::boolean, \
@@ -34,7 +36,9 @@ pub struct ClientAddress {
     login: Login,
     /// Whether `target_session_attrs` makes clients pass over a server that accepts no writes.
     seeks_primary: bool,
-    limit: Duration,
+    limit: TimeLimit,
+    /// For how long a pooler that has lost its server is asked again.
+    pub patience: Duration,
     /// The hosts behind a proxy that get the password; `all` stands for every member.
     trusted_hosts: Vec<String>,
 }
@@ -45,7 +49,7 @@ impl ClientAddress {
     /// # Errors
     ///
     /// The user's: it is malformed, or names no host.
-    pub fn new(text: &str, limit: Duration) -> Result<Self, OnlineError> {
+    pub fn new(text: &str, limit: TimeLimit) -> Result<Self, OnlineError> {
         let malformed = || {
             let example = "host=db.example port=5000 user=app dbname=orders";
             OnlineError::Settings(format!("--client-dsn needs a connection string with a host, such as '{example}'"))
@@ -72,6 +76,7 @@ impl ClientAddress {
             login: Login::of(&given)?,
             seeks_primary: matches!(given.get("target_session_attrs"), Some("read-write" | "primary")),
             limit,
+            patience: Duration::ZERO,
             trusted_hosts: Vec::new(),
         })
     }
@@ -110,6 +115,7 @@ impl ClientAddress {
                 facts["error"] = format!("{}; add --sql-trust {host}", SqlError::Withheld).into();
                 facts["error_kind"] = "withheld".into();
                 facts["failure"] = json!(SqlError::Withheld.kind());
+                facts["refusal"] = Value::Null;
             }
             (facts["backend"], facts["server"]) = (backend.name.as_str().into(), server.name.as_str().into());
             Some(facts)
@@ -135,7 +141,7 @@ impl ClientAddress {
         facts["verifies_name"] = self.login.verifies_name().into();
         facts["seeks_primary"] = self.seeks_primary.into();
         facts["user"] = self.login.user.as_str().into();
-        facts["resolved"] = timeout(self.limit, self.resolved()).await.unwrap_or_default().into();
+        facts["resolved"] = timeout(self.limit.now(), self.resolved()).await.unwrap_or_default().into();
         facts["hosts"] = self.servers.len().into();
         facts["attempts"] = answers.into_iter().chain(behind).collect();
         Probe::of_tool("dsn", facts)
@@ -150,12 +156,31 @@ impl ClientAddress {
     async fn facts(&self, server: &Server) -> Value {
         let failure = |error: SqlError| {
             let is_listening = !matches!(error, SqlError::Unreachable(_) | SqlError::Timeout(_) | SqlError::NotReady);
-            json!({"error": error.to_string(), "error_kind": kind(&error), "failure": error.kind(), "is_listening": is_listening})
+            json!({
+                "error": error.to_string(),
+                "error_kind": kind(&error),
+                "failure": error.kind(),
+                "refusal": refusal(&error),
+                "is_listening": is_listening,
+            })
         };
-        let mut facts = self.ask(server).await.unwrap_or_else(failure);
+        let mut facts = self.ask_patiently(server).await.unwrap_or_else(failure);
         let (host, port) = server.address.host_and_port().unwrap_or_default();
         facts["address"] = format!("{}:{port}", server.socket_directory.as_deref().unwrap_or(host)).into();
         facts
+    }
+
+    /// PgBouncer tries its server again only when a client comes, and it still turns that client away.
+    async fn ask_patiently(&self, server: &Server) -> Result<Value, SqlError> {
+        let started = Instant::now();
+        loop {
+            let answer = self.ask(server).await;
+            let has_time = started.elapsed() < self.patience && self.limit.deadline.has_time_for(2 * RETRY_INTERVAL);
+            if answer != Err(SqlError::PoolerWithoutServer) || !has_time {
+                return answer;
+            }
+            sleep(RETRY_INTERVAL).await;
+        }
     }
 
     async fn ask(&self, server: &Server) -> Result<Value, SqlError> {
@@ -174,9 +199,22 @@ impl ClientAddress {
 fn kind(error: &SqlError) -> &'static str {
     match error {
         // A proxy without a live server accepts the connection and closes it.
-        SqlError::Unreachable(_) | SqlError::Protocol | SqlError::NotReady => "unreachable",
+        SqlError::Unreachable(_) | SqlError::Protocol | SqlError::NotReady | SqlError::PoolerWithoutServer => {
+            "unreachable"
+        }
         SqlError::Timeout(_) => "timeout",
         SqlError::Withheld | SqlError::NoPassword | SqlError::Password | SqlError::Hba | SqlError::Role => "login",
         _ => "other",
+    }
+}
+
+/// What was refused, or by whom, if every client with this login gets the same answer. `pg_hba.conf` can refuse only this host.
+fn refusal(error: &SqlError) -> Option<&'static str> {
+    match error {
+        SqlError::Password => Some("password"),
+        SqlError::Role => Some("role"),
+        SqlError::Pooler | SqlError::PoolerWithoutServer => Some("pooler"),
+        SqlError::State(_) => Some("database"),
+        _ => None,
     }
 }

@@ -199,6 +199,7 @@ fn section(dcs: &Dcs) -> &'static str {
         Dcs::Kubernetes(_) => "kubernetes",
         Dcs::Raft(_) => "raft",
         Dcs::Exhibitor => "exhibitor",
+        Dcs::OnMembers => "unknown",
     }
 }
 

@@ -34,12 +34,14 @@ pub(super) async fn probes(sql: &SqlTarget, target: &Target, keys: &Keys) -> Vec
     let previous_leader = history.as_array().and_then(|entries| entries.iter().rev().nth(1)?[4].as_str());
     let retained = status["retain_slots"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let mut slots = Vec::from_iter(retained.chain(previous_leader).map(slot_name_from_member_name));
-    slots.retain(|slot| members.iter().all(|name| slot_name_from_member_name(name) != *slot));
+    let accounted_for = members.iter().copied().chain(target.saved.removed.iter().map(String::as_str));
+    slots.retain(|slot| accounted_for.clone().all(|name| slot_name_from_member_name(name) != *slot));
 
     let mut addresses = BTreeMap::new();
     if let (Dcs::Etcd3(settings), Some(revision), false) = (&target.dcs, keys.revision, slots.is_empty()) {
-        for (name, value) in etcd_history::former_members(settings, target.limits, &format!("{base}/"), revision).await
-        {
+        let prefix = format!("{base}/");
+        let former = etcd_history::former_members(settings, target.limits, &prefix, revision);
+        for (name, value) in target.limits.deadline.bound(former).await.unwrap_or_default() {
             let key: Value = serde_json::from_slice(&value).unwrap_or_default();
             if let Some(url) = key["conn_url"].as_str().filter(|_| slots.contains(&slot_name_from_member_name(&name))) {
                 addresses.insert(name, Some(Address::reported(url, keys.voucher, sql.published.as_slice())));

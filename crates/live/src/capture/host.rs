@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::thread;
+use std::time::Duration;
 
 use patrolint_formats::input::files;
 use patrolint_model::config::effective::{Environment, Layer, Origin, Section, Setting};
@@ -11,15 +14,45 @@ use patrolint_model::source_map::SourceMap;
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::Value;
 
+use crate::capture::backups;
+use crate::client::deadline::Deadline;
 use crate::client::discovery;
+pub use crate::host::HostOptions;
 use crate::host::is_own_address;
 use crate::host::node::{NodeSettings, Postmaster, read_text};
 use crate::host::process::{PatroniProcess, Process};
 use crate::{connection, host};
 
+/// A data directory that does not answer within this time is on a mount that hangs.
+const MOUNT_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A member's machine, which is read while the servers are asked.
+#[derive(Clone, Debug)]
+pub struct OwnHost(Arc<OnceLock<(Probe, Vec<Probe>)>>);
+
+impl OwnHost {
+    /// Begins to read this machine.
+    pub fn read(settings: &Section, options: HostOptions) -> Self {
+        let (node, result) = (node_settings(settings), Arc::new(OnceLock::new()));
+        let own_host = Self(Arc::clone(&result));
+        thread::spawn(move || result.set(read(node, options)).ok());
+        own_host
+    }
+
+    /// Waits for the probe of the machine, and for those of its backups.
+    pub fn probes(&self) -> &(Probe, Vec<Probe>) {
+        self.0.wait()
+    }
+}
+
 /// Whether the configuration is that of a member on this machine, and not a copy of another machine's.
-pub fn is_this_host(settings: &Section) -> bool {
-    let mut node = node_settings(settings);
+pub fn is_this_host(settings: &Section, deadline: Deadline) -> bool {
+    let node = node_settings(settings);
+    let deadline = deadline.time_left().map_or(deadline, |_| Deadline::after(MOUNT_TIMEOUT));
+    deadline.bound_blocking(|| runs_here(node)).unwrap_or(true)
+}
+
+fn runs_here(mut node: NodeSettings) -> bool {
     let running = running_members();
     node.patroni = own_patroni(&node, &running);
     let Some(data_dir) = node.data_dir() else { return false };
@@ -56,20 +89,27 @@ pub(super) fn running_patronis(settings: &Section) -> Vec<RunningPatroni> {
     running_members().into_iter().filter_map(running).collect()
 }
 
-/// Reads this machine.
-pub fn probe(settings: &Section, mark_key: Option<u128>, is_thorough: bool) -> Probe {
-    let mut node = NodeSettings { mark_key, is_thorough, ..node_settings(settings) };
+fn read(node: NodeSettings, options: HostOptions) -> (Probe, Vec<Probe>) {
+    let mut node = NodeSettings { mark_key: options.mark_key, is_thorough: options.is_thorough, ..node };
     node.patroni = own_patroni(&node, &running_members());
-    add_dynamic_settings(&mut node);
+    let mut completed = node.clone();
+    let complete = move || {
+        add_dynamic_settings(&mut completed);
+        completed
+    };
+    // If the data directory hangs, the sections say so.
+    let node = options.deadline.earlier_by(MOUNT_TIMEOUT).bound_blocking(complete).unwrap_or(node);
     let (scope, member) = (node.get("scope").map(str::to_owned), node.get("name").map(str::to_owned));
     let mut probe = Probe { scope, member, ..Probe::new(ProbeLayer::Host) };
-    for (name, section) in host::read(node) {
+    for (name, section) in host::read(node.clone(), options.deadline) {
         match section {
             Ok(value) => probe.add(name, value),
             Err(error) => probe.add_error(name, error.to_string()),
         }
     }
-    probe
+    let wants_backups = options.mark_key.is_some() || options.is_thorough;
+    let backups = if wants_backups { backups::probes(&probe, node, options) } else { Vec::new() };
+    (probe, backups)
 }
 
 /// What the local configuration sets. Defaults are left out, because the dynamic configuration may replace them.

@@ -12,15 +12,16 @@ use patrolint_formats::input::files::reason;
 
 use crate::capture::log_excerpt::{Excerpt, Period, Selection};
 use crate::capture::log_places::{Installation, LogPlace, ProgramLogs};
-use crate::capture::logs::{MemberLogs, is_log};
+use crate::capture::logs::{MemberLogs, PERMISSION_DENIED, is_log};
 use crate::capture::{Picture, Target, log_places};
 use crate::client::clock::Stopwatch;
+use crate::client::deadline::Deadline;
 use crate::client::journal;
 use crate::client::journal::JournalQuery;
 use crate::client::log_files::LogFile;
 
-/// How long the logs of one program are read, in milliseconds.
-const LIMIT_MS: u64 = 15_000;
+/// How long the logs of one program are read.
+const LIMIT: Duration = Duration::from_secs(15);
 
 /// The most files of one program.
 const MAX_FILES: usize = 50;
@@ -45,6 +46,7 @@ const KERNEL: LoggingProgram = LoggingProgram { name: "kernel", stem: "kernel", 
 
 struct Collector<'a> {
     period: &'a Period,
+    deadline: Deadline,
     logs: MemberLogs,
     /// The files that were read, so that one with two writers is stored once.
     seen: HashSet<PathBuf>,
@@ -57,6 +59,7 @@ struct Search {
     /// Whether the place that is tried is only a usual one.
     is_guessing: bool,
     watch: Stopwatch,
+    limit_ms: u64,
     bytes_left: usize,
     files: usize,
     /// Whether a log was read, even if it has no line in the period.
@@ -66,10 +69,17 @@ struct Search {
 }
 
 /// Collects the logs of the target's member on this host, of its etcd and of the kernel. They still have their secrets.
-pub fn collect(installation: &Installation, target: &Target, picture: &Picture, period: &Period) -> MemberLogs {
+pub fn collect(
+    installation: &Installation,
+    target: &Target,
+    picture: &Picture,
+    period: &Period,
+    deadline: Deadline,
+) -> MemberLogs {
     // With --scope, the configuration can be only the way to the DCS.
     let member = installation.member().filter(|_| !installation.is_of_other_scope(target.scope.as_deref()));
-    let mut collector = Collector { period, logs: MemberLogs::new(member.clone(), period), seen: HashSet::new() };
+    let mut collector =
+        Collector { period, deadline, logs: MemberLogs::new(member.clone(), period), seen: HashSet::new() };
     let is_member = member.is_some() && installation.is_here();
     if is_member {
         collector.add_member(installation);
@@ -128,6 +138,7 @@ impl Collector<'_> {
             places,
             is_guessing: false,
             watch: Stopwatch::start(),
+            limit_ms: self.deadline.cap(LIMIT).as_millis() as u64,
             bytes_left: program.max_bytes,
             files: 0,
             is_found: false,
@@ -220,7 +231,7 @@ impl Collector<'_> {
     }
 
     fn add_journal(&mut self, search: &mut Search, query: &JournalQuery) {
-        let left = Duration::from_millis(LIMIT_MS.saturating_sub(search.watch.milliseconds()));
+        let left = Duration::from_millis(search.limit_ms.saturating_sub(search.watch.milliseconds()));
         let mut process = match query.start(self.period.since, left) {
             Ok(process) => process,
             Err(error) => return self.note(search, query.describe(), problem(&error)),
@@ -284,7 +295,7 @@ impl Search {
             marks: &[],
             is_structured: false,
             max_bytes: self.bytes_left,
-            limit_ms: LIMIT_MS,
+            limit_ms: self.limit_ms,
             watch: self.watch,
         }
     }
@@ -293,8 +304,8 @@ impl Search {
 fn problem(error: &io::Error) -> String {
     match error.kind() {
         ErrorKind::NotFound => "not found".to_owned(),
-        ErrorKind::PermissionDenied => "permission denied".to_owned(),
-        ErrorKind::TimedOut => format!("the reading was stopped after {} s", LIMIT_MS / 1000),
+        ErrorKind::PermissionDenied => PERMISSION_DENIED.to_owned(),
+        ErrorKind::TimedOut => "the reading was stopped after its time limit".to_owned(),
         _ => reason(error),
     }
 }

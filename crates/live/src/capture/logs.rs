@@ -31,6 +31,9 @@ const START_BYTES: usize = 64 << 10;
 /// The file in a member's folder that lists where its logs come from.
 pub(super) const SOURCES: &str = "sources.json";
 
+/// The problem that this file states for a log that patrolint's user may not read.
+pub const PERMISSION_DENIED: &str = "permission denied";
+
 /// The logs of one member's host.
 pub struct MemberLogs {
     /// Where they were looked for.

@@ -1,7 +1,7 @@
 //! The members to query, and their answers.
 
 use std::collections::BTreeMap;
-use std::pin::pin;
+use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 use futures_util::{StreamExt as _, stream};
@@ -11,8 +11,9 @@ use patrolint_model::source_map::NOWHERE;
 use patrolint_model::syntax::json;
 use patrolint_model::syntax::tree::Node;
 
-use crate::capture::{Progress, Scale, Target};
-use crate::client::address::Address;
+use crate::capture::waiting::Waits;
+use crate::capture::{Scale, Target};
+use crate::client::address::{Address, Voucher};
 use crate::client::clock::Stopwatch;
 use crate::client::http::Answer;
 use crate::client::pods::Pods;
@@ -69,6 +70,18 @@ pub(crate) fn published_urls(
     urls
 }
 
+/// The `api_url` of every member that `init` has saved. The client certificate goes to the hosts that are trusted with passwords.
+pub(crate) fn saved_api_urls(target: &Target) -> BTreeMap<MemberId, Option<Address>> {
+    let trusted = target.probes.sql.as_ref().map_or(&[][..], |sql| &sql.trusted_hosts);
+    let address = |url: &str| {
+        let address = Address::reported(url, Voucher::default(), target.own_api_url.as_slice());
+        let is_trusted = address.host_and_port().is_some_and(|(host, _)| trusted.iter().any(|it| it == host));
+        if is_trusted { address.named_by_user() } else { address }
+    };
+    let id = |name: &String| MemberId { cluster: target.cluster().base(), name: name.clone() };
+    target.saved.apis.iter().map(|(name, url)| (id(name), Some(address(url)))).collect()
+}
+
 /// The `api_url` of every member in a member's answer to `GET /cluster`.
 pub(crate) async fn api_urls_of_view(
     members: &Members,
@@ -105,11 +118,12 @@ pub(crate) async fn ask_all(
     urls: BTreeMap<MemberId, Option<Address>>,
     limits: Limits,
     scale: Scale,
-    progress: &dyn Progress,
+    waits: &Waits,
 ) -> Vec<Asked> {
-    let (all, watch) = (urls.len(), Stopwatch::start());
+    let watch = Stopwatch::start();
     let bound = |index| match limits.all_members() {
         _ if limits.members <= index => Some(format!("{} members", limits.members)),
+        _ if !limits.deadline.has_time_for(Duration::ZERO) => Some("the time of the whole run".to_owned()),
         time if time.as_millis() <= u128::from(watch.milliseconds()) => {
             Some(format!("{} s for all", time.as_secs_f64()))
         }
@@ -117,15 +131,9 @@ pub(crate) async fn ask_all(
     };
     let asked = stream::iter(urls.into_iter().enumerate()).map(async |(index, (id, url))| match bound(index) {
         Some(bound) => Asked { id, url, answers: vec![(STATUS, Err(OnlineError::Bound(bound)))] },
-        None => ask(members, pods, id, url, scale).await,
+        None => waits.during(format!("Patroni on {}", id.name), ask(members, pods, id, url, scale)).await,
     });
-    let mut asked = pin!(asked.buffered(limits.members_at_once));
-    let mut done = Vec::new();
-    progress.members(0, all);
-    while let Some(one) = asked.next().await {
-        done.push(one);
-        progress.members(done.len(), all);
-    }
+    let done: Vec<Asked> = asked.buffered(limits.members_at_once).collect().await;
     // Later, because others would be waited for in vain meanwhile.
     done.into_iter().map(judged).collect()
 }
@@ -180,11 +188,8 @@ fn of_patroni(path: &str, url: &Address, answer: Answer) -> Result<Answer, Onlin
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
     use crate::client;
-    use crate::client::address::Voucher;
     use crate::client::settings::Tls;
 
     #[test]
@@ -211,15 +216,12 @@ mod tests {
 
     #[test]
     fn members_beyond_a_bound_are_not_queried() {
-        struct Unseen;
-        impl Progress for Unseen {
-            fn members(&self, _: usize, _: usize) {}
-        }
         let check = |limits: Limits, expect: &[&str]| {
             let id = |name: &str| MemberId { cluster: "demo".to_owned(), name: name.to_owned() };
             let urls = BTreeMap::from([(id("pg1"), None), (id("pg2"), None)]);
             let members = Members::new(&Tls::default(), limits).expect("the settings are sound");
-            let asked = client::run(ask_all(&members, None, urls, limits, Scale::Verdicts, &Unseen)).expect("it runs");
+            let asked = client::run(ask_all(&members, None, urls, limits, Scale::Verdicts, &Waits::default()))
+                .expect("it runs");
             let reasons = asked.iter().filter_map(|asked| asked.answers[0].1.as_ref().err().map(ToString::to_string));
             assert_eq!(reasons.collect::<Vec<_>>(), expect);
         };

@@ -3,7 +3,8 @@
 //! A connection in; files in the forms that the offline path reads out, secrets hidden. So a live
 //! cluster is judged from these files, and a capture replays it.
 
-pub mod backups;
+mod adoption;
+mod backups;
 pub mod bundle;
 pub mod client_address;
 mod cluster_view;
@@ -11,6 +12,7 @@ mod clusters;
 mod expected_cluster;
 mod files;
 mod former_members;
+mod hba_names;
 pub mod host;
 mod key_history;
 #[cfg(feature = "kubernetes")]
@@ -23,14 +25,21 @@ mod marks;
 mod members;
 mod pod_logs;
 pub mod probes;
-mod progress;
+pub mod progress;
 pub mod proxy;
 pub mod remote;
+pub mod remote_error;
+mod repository_host;
+pub mod sent_binary;
 pub mod sql;
+pub mod survey;
 pub mod tools;
 mod unreachable;
+pub mod visit;
+pub mod waiting;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use futures_util::future::join;
 
@@ -42,8 +51,10 @@ use patrolint_formats::input::RawFile;
 use patrolint_formats::key_layout::with_single_slashes;
 use patrolint_logs::message::masking::KnownSecrets;
 
-use crate::capture::members::{Asked, MemberId, api_urls_of_view, published_urls};
+use crate::capture::members::{Asked, MemberId, api_urls_of_view, published_urls, saved_api_urls};
 use crate::capture::probes::{ProbeTarget, Probed};
+use crate::capture::remote::RemoteMember;
+use crate::capture::waiting::Waits;
 use crate::client;
 use crate::client::address::{Address, WITHHELD};
 use crate::client::pods::Pods;
@@ -73,14 +84,52 @@ pub struct Target {
     pub named_member: Option<Address>,
     /// Whether the name of the cluster is beyond doubt, so that a DCS without its keys needs no further question.
     pub expects_empty_dcs: bool,
-    /// The members that `init` has seen, with their hosts.
-    pub saved_hosts: BTreeMap<String, String>,
+    /// The members that `init` has seen.
+    pub saved: SavedMembers,
     /// What to wait for, at most.
     pub limits: Limits,
     /// What to request from the members.
     pub scale: Scale,
     /// What is read beside the DCS and the REST APIs.
     pub probes: ProbeTarget,
+}
+
+impl Target {
+    /// A cluster to which no configuration of Patroni leads.
+    pub fn without_configuration(
+        dcs: Dcs,
+        namespace: String,
+        scope: String,
+        limits: Limits,
+        scale: Scale,
+        probes: ProbeTarget,
+    ) -> Self {
+        Self {
+            dcs,
+            namespace,
+            scope: Some(scope),
+            group: None,
+            rest_api: Tls::default(),
+            own_api_url: None,
+            named_member: None,
+            expects_empty_dcs: false,
+            saved: SavedMembers::default(),
+            limits,
+            scale,
+            probes,
+        }
+    }
+}
+
+/// What `init` has noted of the members, because the DCS forgets them, and cannot be asked when it is down.
+#[derive(Clone, Debug, Default)]
+pub struct SavedMembers {
+    /// The host of each one.
+    pub hosts: BTreeMap<String, String>,
+    /// The `api_url` of each one.
+    pub apis: BTreeMap<String, String>,
+    /// Those that were removed on purpose.
+    pub removed: Vec<String>,
 }
 
 /// How much is requested.
@@ -116,6 +165,11 @@ impl Picture {
         self.failures.iter().cloned().chain(logins)
     }
 
+    /// Forgets what did not work from this host, once a member's host has read it instead.
+    pub fn clear_failures(&mut self) {
+        self.failures.clear();
+    }
+
     /// Notes something else that did not work.
     pub fn add_failure(&mut self, reason: String) {
         self.failures.push(reason);
@@ -147,6 +201,9 @@ pub enum CaptureError {
         /// The result of querying the own member.
         reason: String,
     },
+    /// The cluster is read on its members' hosts, and none has sent a capture.
+    #[error("cannot read the cluster, because no member's host was read")]
+    NoHostRead,
     /// The DCS holds no such cluster.
     #[error("the DCS contains no cluster {scope} below /{namespace}")]
     NoCluster {
@@ -176,10 +233,15 @@ pub enum CaptureError {
     },
 }
 
-/// Receives the progress of a snapshot.
-pub trait Progress {
-    /// So many members have answered or failed to, of so many.
-    fn members(&self, done: usize, all: usize);
+/// The members that have a key now. There are none if the DCS does not answer, which the picture then says.
+pub async fn members_in_dcs(target: &Target, waits: &Waits) -> Vec<RemoteMember> {
+    let Ok(readers) = Readers::new(target) else { return Vec::new() };
+    let Ok(keys) = readers.keys(&prefix(target), target, waits).await else { return Vec::new() };
+    let member = |(id, address): (MemberId, Option<Address>)| RemoteMember {
+        host: address.as_ref().and_then(Address::host_and_port).map(|(host, _)| host.to_owned()),
+        ..RemoteMember::named(&id.name, target)
+    };
+    published_urls(&keys, target, "conn_url", None).into_iter().map(member).collect()
 }
 
 /// Takes a picture.
@@ -190,38 +252,39 @@ pub trait Progress {
 /// # Errors
 ///
 /// Nothing at all can be read, or the cluster is not there.
-pub async fn take(target: &Target, progress: &dyn Progress) -> Result<Picture, CaptureError> {
+pub async fn take(target: &Target, waits: &Waits) -> Result<Picture, CaptureError> {
     let started = clock::now();
     // What takes that long to read will not hold still the next time either.
     let slow = target.limits.dcs.as_secs_f64();
     let readers = Readers::new(target)?;
     let prefix = prefix(target);
-    let mut taken = once(target, &readers, &prefix, progress).await?;
+    let mut taken = once(target, &readers, &prefix, waits).await?;
+    let (deadline, one_attempt) = (target.limits.deadline, Duration::from_secs_f64((clock::now() - started).max(0.0)));
     for attempt in 1..=ATTEMPTS {
         // Without a majority nothing moves.
         let Some(keys) = taken.keys.as_ref().ok().filter(|keys| keys.stale.is_none()) else { break };
-        let moved = match readers.keys(&prefix, target).await {
+        let moved = match readers.keys(&prefix, target, waits).await {
             Ok(again) => moved(target, keys, &again),
             Err(error) => vec![format!("it could not be read a second time: {error}")],
         };
         match moved.as_slice() {
             [] => break,
-            moved if attempt == ATTEMPTS || slow < clock::now() - started => {
+            moved if attempt == ATTEMPTS || slow < clock::now() - started || !deadline.has_time_for(one_attempt) => {
                 taken.doubts.extend(moved.iter().cloned());
                 break;
             }
-            _ => taken = once(target, &readers, &prefix, progress).await?,
+            _ => taken = once(target, &readers, &prefix, waits).await?,
         }
     }
-    let mut warnings =
-        Vec::from_iter(expected_cluster::check_named_member(target, &readers.members, &taken.asked).await?);
+    let named = deadline.bound(expected_cluster::check_named_member(target, &readers.members, &taken.asked)).await;
+    let mut warnings = Vec::from_iter(named.transpose()?.flatten());
     if taken.keys.as_ref().is_ok_and(|keys| keys.keys.is_empty()) {
         warnings.extend(expected_cluster::check_empty_dcs(target, readers.keys.as_ref(), &taken.asked).await?);
     }
     let clusters = target.clusters(taken.keys.as_ref().ok(), &taken.asked);
     let mut picture = Writer { target, started, ended: clock::now() }.write(&taken, &clusters);
     picture.failures.extend(warnings);
-    probes::add(target, &clusters, &taken.probed, &taken.asked, &mut picture).await;
+    probes::add(target, &clusters, &taken.probed, &taken.asked, &mut picture, waits).await;
     Ok(picture)
 }
 
@@ -256,31 +319,30 @@ struct Readers {
 
 impl Readers {
     fn new(target: &Target) -> Result<Self, OnlineError> {
+        // If the DCS hangs, the members are asked, and that takes time, too.
+        let share =
+            target.limits.deadline.time_left().map_or(Duration::MAX, |left| Duration::from_secs(left.as_secs() / 2));
+        let limits = Limits { dcs: target.limits.dcs.min(share.max(Duration::from_secs(1))), ..target.limits };
         // First the list of servers, then their status: together no longer than for the keys.
-        let half = Limits { dcs: target.limits.dcs / 2, ..target.limits };
+        let half = Limits { dcs: limits.dcs / 2, ..limits };
         Ok(Self {
-            keys: reader(target, target.limits)?,
+            keys: reader(target, limits)?,
             servers: reader(target, half)?,
             members: Members::new(&target.rest_api, target.limits)?,
             pods: pods::of(&target.dcs, target.limits),
         })
     }
 
-    async fn keys(&self, prefix: &str, target: &Target) -> Result<Keys, OnlineError> {
+    async fn keys(&self, prefix: &str, target: &Target, waits: &Waits) -> Result<Keys, OnlineError> {
+        let _wait = waits.begin("the DCS");
         let mut keys = self.keys.keys(prefix).await?.within(target.limits)?;
         target.keep_selected(&mut keys);
         Ok(keys)
     }
 }
 
-async fn once(
-    target: &Target,
-    readers: &Readers,
-    prefix: &str,
-    progress: &dyn Progress,
-) -> Result<Taken, CaptureError> {
-    let (told, mut servers) =
-        join(keys_and_members(target, readers, prefix, progress), readers.servers.servers()).await;
+async fn once(target: &Target, readers: &Readers, prefix: &str, waits: &Waits) -> Result<Taken, CaptureError> {
+    let (told, mut servers) = join(keys_and_members(target, readers, prefix, waits), readers.servers.servers()).await;
     let Read { mut keys, asked, probed, withheld } = told?;
     if let (Ok(keys), Dcs::Raft(_)) = (&mut keys, &target.dcs) {
         // Patroni reads its own copy of the keys, so its answers do not show that.
@@ -313,16 +375,17 @@ async fn keys_and_members(
     target: &Target,
     readers: &Readers,
     prefix: &str,
-    progress: &dyn Progress,
+    waits: &Waits,
 ) -> Result<Read, CaptureError> {
     let members = &readers.members;
     members.http().start_over();
     let is_read_through_members = target.dcs.is_read_through_members();
-    let keys = readers.keys(prefix, target).await;
+    let keys = readers.keys(prefix, target, waits).await;
     let urls = match &keys {
         Ok(keys) if keys.keys.is_empty() => BTreeMap::from_iter(own_url(target)),
         Ok(keys) => published_urls(keys, target, "api_url", target.own_api_url.as_ref()),
         Err(error @ (OnlineError::File { .. } | OnlineError::Settings(_))) => return Err(error.clone().into()),
+        Err(_) if !target.saved.apis.is_empty() && target.named_member.is_none() => saved_api_urls(target),
         Err(error) => match &target.own_api_url {
             Some(url) => {
                 api_urls_of_view(members, url, target).await.map_err(|member| match is_read_through_members {
@@ -341,8 +404,8 @@ async fn keys_and_members(
     let scale = if needs_views && target.scale == Scale::Verdicts { Scale::Views } else { target.scale };
     // At once, so that a dead host costs one timeout.
     let (ids, pods) = (Vec::from_iter(urls.keys().cloned()), readers.pods.as_deref());
-    let asking = members::ask_all(members, pods, urls, target.limits, scale, progress);
-    let (mut asked, probed) = join(asking, probes::read(target, keys.as_ref().ok(), &ids, pods)).await;
+    let asking = members::ask_all(members, pods, urls, target.limits, scale, waits);
+    let (mut asked, probed) = join(asking, probes::read(target, keys.as_ref().ok(), &ids, pods, waits)).await;
     if has_keys_of_view {
         keep_one_view(&mut asked);
     }

@@ -7,14 +7,16 @@ use futures_util::{StreamExt as _, stream};
 use serde_json::json;
 
 use patrolint_formats::input::RawFile;
-use patrolint_model::probe::{FailedLogin, LoginFailure, Probe, ProbeLayer, REPLICA_LOGINS};
+use patrolint_model::probe::{FailedLogin, LoginFailure, Probe, ProbeLayer, REMOVED_MEMBERS, REPLICA_LOGINS};
 
 use crate::capture::client_address::ClientAddress;
 use crate::capture::clusters::CapturedCluster;
+use crate::capture::host::OwnHost;
 use crate::capture::members::{Asked, MemberId, published_urls};
 use crate::capture::proxy::Proxy;
-use crate::capture::sql::SqlTarget;
-use crate::capture::{Picture, Target, file_name, former_members};
+use crate::capture::sql::{Peers, SqlTarget};
+use crate::capture::waiting::Waits;
+use crate::capture::{Picture, Target, file_name, former_members, hba_names};
 use crate::client::Keys;
 use crate::client::clock::Stopwatch;
 use crate::client::pods::Pods;
@@ -32,7 +34,9 @@ pub struct ProbeTarget {
     pub proxies: Vec<Proxy>,
     /// The probes of the files that the site's options name.
     pub of_site: Vec<Probe>,
-    /// The probes of this host and its programs, if it is a member's.
+    /// This host, if it is a member's.
+    pub own_host: Option<OwnHost>,
+    /// The probes of the programs on that host.
     pub local: Vec<Probe>,
     /// The cluster of the configuration, to which the local probes belong.
     pub own_scope: Option<String>,
@@ -48,16 +52,23 @@ pub(super) struct Probed {
 }
 
 /// Reads these members, those that have left, and the client path, all at once.
-pub(super) async fn read(target: &Target, keys: Option<&Keys>, ids: &[MemberId], pods: Option<&dyn Pods>) -> Probed {
+pub(super) async fn read(
+    target: &Target,
+    keys: Option<&Keys>,
+    ids: &[MemberId],
+    pods: Option<&dyn Pods>,
+    waits: &Waits,
+) -> Probed {
     let (wanted, clusters) = (&target.probes, target.clusters(keys, &[]));
     let is_own = |id: &MemberId| {
         let scope = clusters.get(&id.cluster).map(|it| &it.name.scope).or(target.scope.as_ref());
         scope.is_some() && scope == wanted.own_scope.as_ref()
     };
-    let sql = OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, ids, pods, &is_own)));
+    let sql =
+        OptionFuture::from(wanted.sql.as_ref().map(|sql| of_members(sql, target, keys, ids, pods, &is_own, waits)));
     let former = wanted.sql.as_ref().zip(keys).filter(|_| pods.is_none());
     let former = OptionFuture::from(former.map(|(sql, keys)| former_members::probes(sql, target, keys)));
-    let (sql, former, mut others) = join3(sql, former, of_client_path(target, keys)).await;
+    let (sql, former, mut others) = join3(sql, former, of_client_path(target, keys, waits)).await;
     others.extend(former.into_iter().flatten().map(|(name, probe)| (format!("{}-former", file_name(&name)), probe)));
     Probed { sql: sql.unwrap_or_default(), others }
 }
@@ -69,6 +80,7 @@ pub(super) async fn add(
     Probed { sql, others }: &Probed,
     asked: &[Asked],
     picture: &mut Picture,
+    waits: &Waits,
 ) {
     let wanted = &target.probes;
     let is_own =
@@ -87,17 +99,21 @@ pub(super) async fn add(
         }
     }
     // Of a Citus cluster, the folder is that of the group with the own member.
-    let own_member = wanted.local.iter().find_map(|probe| probe.member.as_deref());
+    let own_member = wanted.own_member.as_deref().filter(|_| wanted.own_host.is_some());
     let ids = || asked.iter().map(|asked| &asked.id);
     let own = ids().filter(|id| is_own(id)).max_by_key(|id| Some(id.name.as_str()) == own_member);
     let member = file_name(own_member.unwrap_or("node"));
     // A cluster that is down has no member keys, and then only its hosts show anything.
     let of_scope = clusters.iter().filter(|(_, it)| wanted.own_scope.as_ref() == Some(&it.name.scope));
     let only_cluster = of_scope.clone().next().filter(|_| of_scope.count() == 1).map(|(cluster, _)| cluster);
-    if let Some(cluster) = own.map(|id| &id.cluster).or(only_cluster) {
-        for (index, probe) in wanted.local.iter().enumerate() {
-            let is_of_host = probe.layer == ProbeLayer::Host;
-            add(cluster, if is_of_host { format!("host/{member}") } else { format!("tools/{member}-{index}") }, probe);
+    if let Some((cluster, host)) = own.map(|id| &id.cluster).or(only_cluster).zip(wanted.own_host.as_ref()) {
+        let _wait = waits.begin("this host");
+        let own_sql = own.and_then(|id| sql.get(id)).filter(|probe| probe.member.as_deref() == own_member);
+        let names = own_sql.and_then(|probe| hba_names::probe(probe, target.limits.deadline));
+        let (host, backups) = host.probes();
+        add(cluster, format!("host/{member}"), host);
+        for (number, probe) in (1..).zip(wanted.local.iter().chain(backups).chain(&names)) {
+            add(cluster, format!("tools/{member}-{number}"), probe);
         }
     }
     if let Some((id, from)) = own.zip(own_member) {
@@ -121,8 +137,8 @@ pub(super) async fn add(
         .extend(failures.filter_map(|(id, probe)| Some((id.name.clone(), probe.failed_login.clone()?.reason))));
 }
 
-/// The probes of the clients' address and of the proxies, each with a name for its file.
-async fn of_client_path(target: &Target, keys: Option<&Keys>) -> Vec<(String, Probe)> {
+/// The probes of the clients' address and of the proxies, and what `init` has noted, each with a name for its file.
+pub(super) async fn of_client_path(target: &Target, keys: Option<&Keys>, waits: &Waits) -> Vec<(String, Probe)> {
     let ProbeTarget { sql, clients, proxies, of_site, .. } = &target.probes;
     let proxies = Vec::from_iter(BTreeMap::from_iter(proxies.iter().map(|proxy| (&proxy.file, proxy))).into_values());
     let logins = clients.iter().map(async |client| {
@@ -132,11 +148,14 @@ async fn of_client_path(target: &Target, keys: Option<&Keys>) -> Vec<(String, Pr
     });
     let states =
         proxies.iter().map(|proxy| proxy.state(clients.iter().find_map(|it| it.host_of(proxy)), target.limits));
-    let (logins, states) = join(join_all(logins), join_all(states)).await;
+    let (logins, states) =
+        join(waits.during("the clients' logins", join_all(logins)), waits.during("HAProxy", join_all(states))).await;
     let of_proxies = states.into_iter().flatten().chain(of_site.iter().cloned()).enumerate();
     let of_proxies = of_proxies.map(|(index, probe)| (format!("proxy.{index}"), probe));
     let names = ["client-dsn".to_owned()].into_iter().chain((2..).map(|number| format!("client-dsn.{number}")));
-    of_proxies.chain(names.zip(logins)).collect()
+    let removed = (!target.saved.removed.is_empty())
+        .then(|| ("removed".to_owned(), Probe::of_tool(REMOVED_MEMBERS, json!({"names": target.saved.removed}))));
+    of_proxies.chain(names.zip(logins)).chain(removed).collect()
 }
 
 async fn of_members(
@@ -146,12 +165,15 @@ async fn of_members(
     ids: &[MemberId],
     pods: Option<&dyn Pods>,
     is_own: &dyn Fn(&MemberId) -> bool,
+    waits: &Waits,
 ) -> BTreeMap<MemberId, Probe> {
     let published = |keys| published_urls(keys, target, "conn_url", sql.published.as_ref());
     let addresses = keys.map(published).unwrap_or_default();
     let leader_keys = keys.into_iter().flat_map(|keys| target.cluster_keys(keys)).filter(|key| key.name == "leader");
     let leaders: BTreeMap<&str, &str> =
         leader_keys.filter_map(|key| Some((key.base, str::from_utf8(&key.stored.value).ok()?))).collect();
+    let mut names = BTreeMap::<&str, Vec<String>>::new();
+    ids.iter().for_each(|id| names.entry(&id.cluster).or_default().push(id.name.clone()));
     // A member of another cluster can have the name of the own one.
     let elsewhere = sql.away_from_members();
     let (limits, watch) = (target.limits, Stopwatch::start());
@@ -163,14 +185,15 @@ async fn of_members(
             return (id.clone(), probe);
         }
         let sql = if is_own(id) { sql } else { &elsewhere };
-        let leader = leaders.get(id.cluster.as_str()).copied();
+        let peers = Peers { leader: leaders.get(id.cluster.as_str()).copied(), names: &names[id.cluster.as_str()] };
+        let _wait = waits.begin(format!("PostgreSQL on {}", id.name));
         let probe = match pods {
             Some(pods) => {
                 let details = keys.and_then(|keys| keys.details.get(&format!("{}/members/{}", id.cluster, id.name)));
                 let ip = details.into_iter().flatten().find(|(name, _)| *name == "pod_ip");
-                sql.probe_pod(pods, id, ip.map(|(_, ip)| ip.as_str()), leader).await
+                sql.probe_pod(pods, id, ip.map(|(_, ip)| ip.as_str()), peers).await
             }
-            None => sql.probe(id, addresses.get(id).and_then(Option::as_ref), leader).await,
+            None => sql.probe(id, addresses.get(id).and_then(Option::as_ref), peers).await,
         };
         (id.clone(), probe)
     };

@@ -1,9 +1,8 @@
-//! Takes a capture on each member's host over ssh, and merges what only that host knows.
+//! Merges what only a member's host knows, from the capture that was taken there.
 //!
 //! The hosts come from the DCS and the archives from other machines, so neither is trusted.
 
 use std::collections::BTreeMap;
-use std::thread;
 
 use reqwest::Url;
 use serde_json::Value;
@@ -11,24 +10,19 @@ use serde_json::Value;
 use patrolint_formats::capture_additions;
 use patrolint_formats::capture_additions::{LOG_SOURCES_MARK, LogSources};
 use patrolint_formats::input::RawFile;
-use patrolint_formats::input::child_process::Termination;
 use patrolint_formats::input::files::archive;
 use patrolint_formats::stored::captures::read_probes;
-use patrolint_logs::message::ssh::reason_in;
-use patrolint_model::probe::{Probe, ProbeLayer};
-use patrolint_model::secrets::prose;
+use patrolint_model::cluster::slot_name_from_member_name;
+use patrolint_model::probe::{BACKUP_ACCESS, HBA_NAMES, Probe, ProbeLayer, REMOVED_MEMBERS};
 
 use crate::capture::files::MANIFEST;
 use crate::capture::key_history::KEY_HISTORY;
-use crate::capture::logs::{MemberLogs, SOURCES};
-use crate::capture::{Picture, file_name};
+use crate::capture::logs::{MemberLogs, PERMISSION_DENIED, SOURCES};
+use crate::capture::remote_error::RemoteError;
+use crate::capture::{Picture, Target, file_name};
 use crate::client::ssh;
-use crate::client::ssh::{Ssh, SshError};
 
-/// The largest archive of a member, in bytes.
-pub const MAX_ARCHIVE_BYTES: u64 = 12 << 20;
-
-/// The most that it may take when it is unpacked, in bytes.
+/// The most that the archive of a member may take when it is unpacked, in bytes.
 const MAX_UNPACKED_BYTES: u64 = 32 << 20;
 
 /// The largest configuration or probe, in bytes.
@@ -37,13 +31,6 @@ const MAX_FILE_BYTES: usize = 1 << 20;
 /// The most logs, and the most other files, of one member.
 const MAX_LOGS: usize = 250;
 const MAX_OTHER_FILES: usize = 16;
-
-/// The most members that are visited, and how many at a time.
-const MAX_MEMBERS: usize = 64;
-const AT_ONCE: usize = 8;
-
-/// In the remote command, this stands for the name of the member.
-const MEMBER_PLACEHOLDER: &str = "{member}";
 
 /// A member whose host is visited.
 #[derive(Clone, Debug)]
@@ -58,37 +45,12 @@ pub struct RemoteMember {
     pub folder: String,
 }
 
-/// Why a member's host gave nothing.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RemoteError {
-    /// ssh did not run to its end.
-    #[error(transparent)]
-    Ssh(#[from] SshError),
-    /// The member's key has no address.
-    #[error("the DCS has no usable address for it")]
-    NoHost,
-    /// The name could mean something to the remote shell.
-    #[error("its name has characters that are not safe in a command")]
-    UnsafeName,
-    /// There are too many members.
-    #[error("only {MAX_MEMBERS} members are visited")]
-    TooMany,
-    /// ssh or the remote command failed.
-    #[error("ssh ended with exit code {code}{}", .reason.map(|reason| format!(": {reason}")).unwrap_or_default())]
-    Failed {
-        /// 255 is ssh's own.
-        code: i32,
-        /// Why ssh itself gave up. These words are fixed, so they can be stored.
-        reason: Option<&'static str>,
-        /// Its last error message. It is for the terminal, and is not stored.
-        message: String,
-    },
-    /// The output is something else, or it exceeds a bound.
-    #[error("it did not send a usable capture")]
-    NoCapture,
-    /// patrolint found another configuration there.
-    #[error("patrolint read the configuration of another member or cluster there")]
-    OtherMember,
+impl RemoteMember {
+    /// A member of the target's cluster whose host is not known yet.
+    pub fn named(name: &str, target: &Target) -> Self {
+        let folder = file_name(target.scope.as_deref().unwrap_or_default());
+        Self { name: name.to_owned(), host: None, is_former: false, folder }
+    }
 }
 
 impl Picture {
@@ -117,6 +79,18 @@ impl Picture {
         members.into_values().collect()
     }
 
+    /// The `api_url` of each member that has a key.
+    pub fn api_urls(&self) -> BTreeMap<String, String> {
+        let mut urls = BTreeMap::new();
+        for folder in self.cluster_folders() {
+            for (name, node) in entries(&self.json(&folder, MANIFEST)["nodes"]) {
+                let origin = node["rest"].as_str().filter(|_| host_in_url(&node["rest"]).is_some());
+                urls.extend(origin.map(|origin| (name.clone(), format!("{origin}/patroni"))));
+            }
+        }
+        urls
+    }
+
     /// Whether the DCS was read, and has a leader key.
     pub fn has_leader_key(&self) -> bool {
         self.cluster_folders().into_iter().any(|folder| {
@@ -127,49 +101,38 @@ impl Picture {
         })
     }
 
-    /// Runs `command`, which prints a capture, for each member. Their configurations and probes are merged. Returns the logs of each
-    /// member, cut to `max_log_bytes`.
-    pub fn visit(
-        &mut self,
-        ssh: &Ssh,
-        command: &str,
-        members: &[RemoteMember],
-        max_log_bytes: usize,
-    ) -> Vec<Result<MemberLogs, RemoteError>> {
-        let mut results = Vec::new();
-        for some in members[..members.len().min(MAX_MEMBERS)].chunks(AT_ONCE) {
-            let archives: Vec<_> = thread::scope(|scope| {
-                let runs: Vec<_> = some.iter().map(|member| scope.spawn(|| fetch(ssh, command, member))).collect();
-                runs.into_iter().map(|run| run.join().unwrap_or(Err(RemoteError::NoCapture))).collect()
-            });
-            for (member, archive) in some.iter().zip(archives) {
-                let logs = archive.and_then(|archive| self.merge(member, &archive));
-                results.push(logs.map(|logs| logs.within(max_log_bytes)));
-            }
-        }
-        results.resize_with(members.len(), || Err(RemoteError::TooMany));
-        results
+    /// Whether the leader keeps the slot of this member, which has left the DCS.
+    pub fn retains_slot_of(&self, member: &RemoteMember) -> bool {
+        let (keys, slot) = (self.json(&member.folder, "dcs/keys.json"), slot_name_from_member_name(&member.name));
+        let status = entries(&keys["keys"]).find(|(path, _)| path.ends_with("/status"));
+        let status: Option<Value> = status.and_then(|(_, key)| serde_json::from_str(key["value"].as_str()?).ok());
+        status.is_some_and(|status| status["retain_slots"].as_array().is_some_and(|all| all.contains(&slot.into())))
+    }
+
+    /// The members whose logs were found, and could not be read for lack of rights.
+    pub fn members_with_denied_logs(&self) -> Vec<String> {
+        let is_denied = |logs: &LogSources| {
+            !logs.missing.is_empty() && logs.sources.iter().any(|it| it.problem.as_deref() == Some(PERMISSION_DENIED))
+        };
+        let all = self.files.iter().filter_map(|file| log_sources(std::slice::from_ref(file)).ok());
+        all.filter(is_denied).filter_map(|logs| logs.member).collect()
     }
 
     /// Notes that a member's host gave nothing, which is a gap for every command.
     pub fn add_unread_host(&mut self, member: &RemoteMember, error: &RemoteError) {
         let name = format!("{}/tools/{}-host.jsonl", member.folder, file_name(&member.name));
-        let probe = Probe::of_unread_host(&member.name, &error.to_string());
-        // A run that finds a failure visits the hosts again, for their logs.
-        self.files.retain(|known| known.name != name);
+        let probe = Probe::of_unread_host(&member.name, &error.to_string(), error.is_silence());
         self.files.push(RawFile { name, bytes: probe.to_lines().into_bytes(), ..RawFile::default() });
     }
 
-    /// Takes the known kinds of files from a member's capture. Their names are made here.
-    fn merge(&mut self, member: &RemoteMember, archive: &[u8]) -> Result<MemberLogs, RemoteError> {
-        let files = archive::files("", archive, MAX_UNPACKED_BYTES);
-        let files =
-            files.filter(|files| files.iter().all(|file| file.unread.is_none())).ok_or(RemoteError::NoCapture)?;
-        let own = file_name(&member.name);
-        let sources =
-            files.iter().filter(|file| file.name.ends_with(SOURCES) && file.bytes.len() <= MAX_FILE_BYTES / 4);
-        let mut sources = sources.filter_map(|file| capture_additions::read(LOG_SOURCES_MARK, &file.bytes));
-        let sources: LogSources = sources.next().ok_or(RemoteError::NoCapture)?;
+    /// Takes the known kinds of files from a member's capture, and returns its logs. Their names are made here.
+    ///
+    /// # Errors
+    ///
+    /// It is no capture, or that of another member.
+    pub fn merge(&mut self, member: &RemoteMember, archive: &[u8]) -> Result<MemberLogs, RemoteError> {
+        let files = unpacked(archive)?;
+        let (own, sources) = (file_name(&member.name), log_sources(&files)?);
         let scope = member.folder.rsplit_once('.').map_or(member.folder.as_str(), |(scope, _)| scope);
         let is_of_cluster = |folder: &str| folder == member.folder || folder == scope;
         let is_manifest = |file: &RawFile| matches!(parts(file)[..], [folder, MANIFEST] if is_of_cluster(folder));
@@ -232,6 +195,11 @@ impl Picture {
         let (own, probes) = (file_name(&member.name), read_probes(text).ok().filter(|all| !all.is_empty())?);
         // A host speaks only for its own member.
         let is_own = |layer| probes.iter().all(|it| it.layer == layer && it.member.as_ref() == Some(&member.name));
+        let is_own_tool = |probe: &Probe| {
+            let is_of_other = |kind| probe.sections.get(kind).is_some_and(|facts| facts["member"] != *member.name);
+            let is_allowed = !is_of_other(HBA_NAMES) && !is_of_other(BACKUP_ACCESS);
+            probe.layer == ProbeLayer::Tool && is_allowed && !probe.sections.contains_key(REMOVED_MEMBERS)
+        };
         let path = format!("{kind}/{own}.jsonl");
         match kind {
             "host" if is_own(ProbeLayer::Host) => Some(path),
@@ -240,7 +208,7 @@ impl Picture {
                 let has_answers = |probe: &Probe| probe.sections.contains_key("server");
                 (probes.iter().any(has_answers) && !local.iter().flatten().any(has_answers)).then_some(path)
             }
-            "tools" if probes.iter().all(|probe| probe.layer == ProbeLayer::Tool) => {
+            "tools" if probes.iter().all(is_own_tool) => {
                 let is_known = self.files.iter().any(|file| file.bytes == text.as_bytes());
                 (!is_known).then(|| format!("tools/{own}-{}.jsonl", file_name(name.trim_end_matches(".jsonl"))))
             }
@@ -249,38 +217,23 @@ impl Picture {
     }
 }
 
-/// The archive that the command prints on a member's host.
-fn fetch(ssh: &Ssh, command: &str, member: &RemoteMember) -> Result<Vec<u8>, RemoteError> {
-    const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-    if command.contains(MEMBER_PLACEHOLDER) && !ssh::is_plain_name(&member.name) {
-        return Err(RemoteError::UnsafeName);
-    }
-    let host = member.host.as_deref().ok_or(RemoteError::NoHost)?;
-    let (mut output, termination) = ssh.run(host, &command.replace(MEMBER_PLACEHOLDER, &member.name))?;
-    match termination.code {
-        // With 3, the capture is written and lists what it lacks.
-        Some(0 | 3) => {}
-        Some(code) => {
-            let reason = if code == 255 { reason_in(&termination.errors) } else { None };
-            return Err(RemoteError::Failed { code, reason, message: last_error(&termination) });
-        }
-        None => return Err(SshError::TimedOut(ssh.limit).into()),
-    }
-    // The start-up files of the remote shell can print a greeting first.
-    let start = memchr::memmem::find(&output, &ZSTD).ok_or(RemoteError::NoCapture)?;
-    output.drain(..start);
-    Ok(output)
+/// The files in the archive that a host has sent.
+pub(super) fn unpacked(archive: &[u8]) -> Result<Vec<RawFile>, RemoteError> {
+    let files = archive::files("", archive, MAX_UNPACKED_BYTES);
+    files.filter(|files| files.iter().all(|file| file.unread.is_none())).ok_or(RemoteError::NoCapture)
 }
 
-fn last_error(termination: &Termination) -> String {
-    const MAX_BYTES: usize = 300;
-    let lines = || termination.errors.lines().rev().map(str::trim).filter(|line| !line.is_empty());
-    let line = lines().find_map(|line| line.strip_prefix("error: ")).or_else(|| lines().next()).unwrap_or_default();
-    prose::mask(&line[..line.floor_char_boundary(MAX_BYTES)])
+/// Where the logs in a host's capture come from. That also names the member whose configuration was read there.
+pub(super) fn log_sources(files: &[RawFile]) -> Result<LogSources, RemoteError> {
+    let sources = files.iter().filter(|file| file.name.ends_with(SOURCES) && file.bytes.len() <= MAX_FILE_BYTES / 4);
+    sources
+        .filter_map(|file| capture_additions::read(LOG_SOURCES_MARK, &file.bytes))
+        .next()
+        .ok_or(RemoteError::NoCapture)
 }
 
 /// The parts of a file's path in its archive.
-fn parts(file: &RawFile) -> Vec<&str> {
+pub(super) fn parts(file: &RawFile) -> Vec<&str> {
     file.name.split('/').skip(1).collect()
 }
 

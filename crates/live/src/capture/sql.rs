@@ -14,17 +14,29 @@ use patrolint_model::postgresql::queries::Query;
 use patrolint_model::probe::{FORMER_MEMBER, FailedLogin, LoginFailure, Probe, ProbeLayer};
 
 use crate::capture::members::MemberId;
-use crate::capture::progress;
+use crate::capture::progress::{Patience, Watch};
 use crate::client::OnlineError;
 use crate::client::address::Address;
+use crate::client::deadline::TimeLimit;
 use crate::client::pods::Pods;
 use crate::client::postgresql::login::{Login, Parameters};
 use crate::client::postgresql::psql::Psql;
 use crate::client::postgresql::{Database, Purpose, Server, Session, SqlError};
 use crate::connection::postgres_access::PostgresAccess;
 
-/// So many of the leader's other databases are read at a time.
+/// So many of a member's other databases are read at a time.
 const DATABASES_AT_ONCE: usize = 4;
+
+/// A database that is dropped or closed while it is listed gives these errors: `invalid_catalog_name` and
+/// `object_not_in_prerequisite_state`.
+const SQLSTATES_OF_CLOSED_DATABASE: [&str; 2] = ["3D000", "55000"];
+
+/// The members of the cluster that a server belongs to.
+#[derive(Clone, Copy)]
+pub(super) struct Peers<'a> {
+    pub leader: Option<&'a str>,
+    pub names: &'a [String],
+}
 
 /// How PostgreSQL is read.
 #[derive(Clone, Debug)]
@@ -42,7 +54,9 @@ pub struct SqlTarget {
     /// The hosts that the user trusts with the credentials; `all` stands for every member.
     pub trusted_hosts: Vec<String>,
     /// The longest wait for a login or a query.
-    pub(crate) limit: Duration,
+    pub(crate) limit: TimeLimit,
+    /// For how long writes and replication are watched; `None`: they are not.
+    pub patience: Option<Patience>,
     /// The time between the two samples; `None`: there is one.
     pub interval: Option<Duration>,
     /// Whether the queries for a major upgrade run, too.
@@ -57,7 +71,7 @@ impl SqlTarget {
     /// # Errors
     ///
     /// The user's: a role has an invalid `sslmode`.
-    pub fn new(access: PostgresAccess, is_on_member: bool, limit: Duration) -> Result<Self, OnlineError> {
+    pub fn new(access: PostgresAccess, is_on_member: bool, limit: TimeLimit) -> Result<Self, OnlineError> {
         let environment = Parameters::default().with_defaults()?;
         let superuser = access.superuser.unwrap_or_default();
         let is_patronis = superuser.get("password").is_some()
@@ -83,6 +97,7 @@ impl SqlTarget {
             trusted_hosts: Vec::new(),
             is_thorough: false,
             limit,
+            patience: None,
             interval: None,
             withheld: OnceLock::new(),
         })
@@ -106,14 +121,14 @@ impl SqlTarget {
     }
 
     /// Reads one member, whose key publishes `address`.
-    pub(super) async fn probe(&self, id: &MemberId, address: Option<&Address>, leader: Option<&str>) -> Probe {
+    pub(super) async fn probe(&self, id: &MemberId, address: Option<&Address>, peers: Peers<'_>) -> Probe {
         let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
         let published = address.map(|address| self.server(address));
         let own = self.own.iter().filter(|(name, _)| *name == id.name).flat_map(|(_, local)| local);
         let mut servers: Vec<&Server> = own.chain(&published).collect();
         // With peer authentication, the socket refuses every user but Patroni's, and the server logs that.
         servers.sort_by_key(|server| self.configured_for.is_some() && server.is_socket_of_another_user());
-        let (read, logins) = join(self.read(&servers, leader, &mut probe), self.logins(published.as_ref())).await;
+        let (read, logins) = join(self.read(&servers, peers, &mut probe), self.logins(published.as_ref())).await;
         // Only a login from another member shows whether replicas can follow, so it is kept for a session over ssh.
         if read.is_ok() || self.own.is_some() {
             logins.into_iter().for_each(|(section, value)| probe.add(section, value));
@@ -146,17 +161,11 @@ impl SqlTarget {
     }
 
     /// Reads one member with psql in its pod.
-    pub(super) async fn probe_pod(
-        &self,
-        pods: &dyn Pods,
-        id: &MemberId,
-        ip: Option<&str>,
-        leader: Option<&str>,
-    ) -> Probe {
+    pub(super) async fn probe_pod(&self, pods: &dyn Pods, id: &MemberId, ip: Option<&str>, peers: Peers<'_>) -> Probe {
         let mut probe = Probe { member: Some(id.name.clone()), ..Probe::new(ProbeLayer::Sql) };
         let first =
             Psql { pods, pod: &id.name, user: &self.reader.user, database: &self.reader.database, limit: self.limit };
-        if let Err(error) = self.read_sections(&first, Route::Pod(&first), leader, &mut probe).await {
+        if let Err(error) = self.read_sections(&first, Route::Pod(&first), peers, &mut probe).await {
             probe.failed_login = Some(FailedLogin::new(error.kind(), error.to_string()));
         }
         // A session on the socket does not see the address by which pg_hba.conf on the other members knows this one.
@@ -206,9 +215,9 @@ impl SqlTarget {
         Err(failure)
     }
 
-    async fn read(&self, servers: &[&Server], leader: Option<&str>, probe: &mut Probe) -> Result<(), SqlError> {
+    async fn read(&self, servers: &[&Server], peers: Peers<'_>, probe: &mut Probe) -> Result<(), SqlError> {
         let (server, session) = self.connect(servers).await?;
-        self.read_sections(&session, Route::Server(server), leader, probe).await?;
+        self.read_sections(&session, Route::Server(server), peers, probe).await?;
         session.certificate.into_iter().for_each(|facts| probe.add("tls", facts));
         Ok(())
     }
@@ -217,7 +226,7 @@ impl SqlTarget {
         &self,
         session: &dyn Database,
         route: Route<'_>,
-        leader: Option<&str>,
+        peers: Peers<'_>,
         probe: &mut Probe,
     ) -> Result<(), SqlError> {
         let mut all = queries::all();
@@ -232,15 +241,18 @@ impl SqlTarget {
             }
         }
         // A standby has the same catalogues as its leader.
-        let leads = probe.member.as_deref() == leader || probe.field("server", "in_recovery") == false;
+        let leads = probe.member.as_deref() == peers.leader || probe.field("server", "in_recovery") == false;
         permitted.retain(|query| leads || !query.is_per_database());
         let started = Instant::now();
         add_answers(probe, self.ask(session, permitted.iter()).await);
         self.read_other_databases(route, &permitted, probe).await;
         if let Some(interval) = self.interval {
-            sleep_until(started + interval).await;
+            sleep_until(started + self.limit.deadline.cap(interval)).await;
             add_answers(probe, self.ask(session, permitted.iter().filter(|query| query.is_repeated())).await);
-            progress::watch(session, &permitted, started, probe).await;
+        }
+        if let Some(patience) = self.patience {
+            let (members, deadline) = (peers.names, self.limit.deadline);
+            Watch { database: session, queries: &permitted, members, started, patience, deadline }.add_to(probe).await;
         }
         Ok(())
     }
@@ -261,35 +273,52 @@ impl SqlTarget {
         sections.into_iter().zip(session.answers(&texts).await).collect()
     }
 
+    /// Logs in to each database, also on a standby, and asks there what is asked in each.
     async fn read_other_databases(&self, route: Route<'_>, permitted: &[Query], probe: &mut Probe) {
         let queries: Vec<&Query> = permitted.iter().filter(|query| query.is_per_database()).collect();
         let lists = [probe.field("server", "databases"), probe.field("upgrade", "templates")];
         let listed = lists.into_iter().filter_map(Value::as_array).flatten().filter_map(Value::as_str);
-        let names: Vec<String> =
-            listed.filter(|name| *name != self.reader.database && !queries.is_empty()).map(str::to_owned).collect();
-        let read = async |name: &String| match route {
-            Route::Pod(first) => self.ask(&Psql { database: name, ..*first }, queries.iter().copied()).await,
-            Route::Server(server) => {
-                match Session::open(server, &self.reader, Purpose::Database(name), self.limit).await {
-                    Ok(session) => self.ask(&session, queries.iter().copied()).await,
-                    Err(error) => queries.iter().map(|query| (query.section, Err(error.clone()))).collect(),
-                }
-            }
-        };
-        let mut done = 0;
-        let all = stream::iter(&names).map(read).buffered(DATABASES_AT_ONCE);
-        let all = all.for_each(|answers| {
-            add_answers(probe, answers);
+        let names = Vec::from_iter(listed.filter(|name| *name != self.reader.database).map(str::to_owned));
+        let (mut opened, mut failed, mut done) = (vec![self.reader.database.clone()], Vec::new(), 0);
+        let visits = stream::iter(&names).map(async |name| (name, self.visit_database(route, name, &queries).await));
+        let all = visits.buffered(DATABASES_AT_ONCE).for_each(|(name, visit)| {
             done += 1;
+            match visit {
+                Ok(answers) => {
+                    opened.push(name.clone());
+                    add_answers(probe, answers);
+                }
+                Err(SqlError::State(state)) if SQLSTATES_OF_CLOSED_DATABASE.contains(&state.as_str()) => {}
+                Err(error @ SqlError::State(_)) => {
+                    failed.push(json!({"database": name, "error": error.to_string()}));
+                    queries.iter().for_each(|it| probe.add_error(it.section, "a database refuses the login"));
+                }
+                Err(error) => queries.iter().for_each(|it| probe.add_error(it.section, error.to_string())),
+            }
             std::future::ready(())
         });
-        // What has arrived by then is kept, and the rest is counted.
-        let _ = timeout(self.limit, all).await;
+        // What has arrived by then is kept, and the rest is counted. The watch needs time, too.
+        let _ = timeout(self.limit.deadline.earlier_by(Duration::from_secs(2)).cap(self.limit.each), all).await;
         for query in queries.iter().filter(|_| done < names.len()) {
             probe.add_error(
                 query.section,
                 format!("{} of the databases were not read; raise --sql-timeout", names.len() - done),
             );
+        }
+        probe.add("database_logins", json!({"opened": opened, "failed": failed}));
+    }
+
+    async fn visit_database(&self, route: Route<'_>, name: &str, queries: &[&Query]) -> Result<Answers, SqlError> {
+        match route {
+            Route::Pod(first) if queries.is_empty() => {
+                Psql { database: name, ..*first }.answer("SELECT to_json(true)".to_owned()).await?;
+                Ok(Vec::new())
+            }
+            Route::Pod(first) => Ok(self.ask(&Psql { database: name, ..*first }, queries.iter().copied()).await),
+            Route::Server(server) => {
+                let session = Session::open(server, &self.reader, Purpose::Database(name), self.limit).await?;
+                Ok(self.ask(&session, queries.iter().copied()).await)
+            }
         }
     }
 
@@ -335,7 +364,12 @@ fn add_answers(probe: &mut Probe, answers: Answers) {
     for (section, answer) in answers {
         match answer {
             Ok(value) => probe.add(section, value),
-            Err(error) => probe.add_error(section, error.to_string()),
+            Err(error) => {
+                probe.add_error(section, error.to_string());
+                if let SqlError::State(state) = error {
+                    probe.sqlstates.insert(section.to_owned(), state);
+                }
+            }
         }
     }
 }

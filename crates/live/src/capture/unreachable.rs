@@ -7,10 +7,22 @@ use patrolint_formats::input::RawFile;
 use patrolint_formats::stored::CAPTURE_VERSION;
 
 use crate::capture::files::{MANIFEST, pretty};
-use crate::capture::{Picture, Target, file_name};
+use crate::capture::waiting::Waits;
+use crate::capture::{Picture, Target, file_name, probes};
 use crate::client::clock;
 
 impl Picture {
+    /// A picture without the cluster, but with the clients' logins and the proxies, which this host can ask without the DCS.
+    pub async fn of_client_path(target: &Target, reason: String, waits: &Waits) -> Self {
+        let mut picture = Self::without_cluster(target, reason);
+        let folder = file_name(target.scope.as_deref().unwrap_or_default());
+        for (name, probe) in probes::of_client_path(target, None, waits).await {
+            let (name, bytes) = (format!("{folder}/tools/{name}.jsonl"), probe.to_lines().into_bytes());
+            picture.files.push(RawFile { name, bytes, ..RawFile::default() });
+        }
+        picture
+    }
+
     /// A picture that only says why it is empty, to which logs can be added.
     pub fn without_cluster(target: &Target, reason: String) -> Self {
         let (scope, now) = (target.scope.as_deref().unwrap_or_default(), clock::now() as i64);

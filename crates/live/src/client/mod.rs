@@ -6,6 +6,7 @@ pub mod address;
 pub(crate) mod certificate;
 pub mod clock;
 pub mod consul;
+pub mod deadline;
 pub mod discovery;
 mod etcd;
 pub mod etcd2;
@@ -267,7 +268,9 @@ pub(crate) fn reader(dcs: &Dcs, limits: Limits) -> Result<Box<dyn DcsReader>, On
         Dcs::ZooKeeper(_) => {
             Err(OnlineError::Settings("this build cannot read ZooKeeper: build with --features zookeeper".to_owned()))
         }
-        Dcs::Raft(_) | Dcs::Exhibitor => Err(OnlineError::Settings("only the members can read this DCS".to_owned())),
+        Dcs::Raft(_) | Dcs::Exhibitor | Dcs::OnMembers => {
+            Err(OnlineError::Settings("only the members can read this DCS".to_owned()))
+        }
         Dcs::Kubernetes(_) => {
             Err(OnlineError::Settings("this build cannot read Kubernetes: build with --features kubernetes".to_owned()))
         }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::client::address::{Address, Hidden};
+use crate::client::deadline::Deadline;
 
 /// A user and the password.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -72,6 +73,8 @@ pub struct Limits {
     pub dcs: Duration,
     /// For the answer of one member's REST API.
     pub rest_api: Duration,
+    /// For everything together.
+    pub deadline: Deadline,
     /// The largest answer of the DCS, in bytes.
     pub dcs_bytes: usize,
     /// The largest answer of the DCS through gRPC, in bytes: it is held as a whole, at many times its size.
@@ -108,6 +111,7 @@ impl Default for Limits {
         Self {
             dcs: Duration::from_secs(10),
             rest_api: Duration::from_secs(2),
+            deadline: Deadline::default(),
             dcs_bytes: 32 << 20,
             grpc_bytes: 4 << 20,
             member_bytes: 1 << 20,
@@ -172,6 +176,8 @@ pub enum Dcs {
     Raft(Vec<Address>),
     /// `exhibitor`
     Exhibitor,
+    /// Only the members' hosts have the address and the credentials, so patrolint reads the cluster there.
+    OnMembers,
 }
 
 impl Dcs {

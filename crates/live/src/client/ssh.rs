@@ -2,10 +2,13 @@
 
 use std::io::{ErrorKind, Read};
 use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use patrolint_formats::input::child_process::{ChildProcess, Termination};
 use patrolint_formats::input::files::reason;
+
+use crate::client::deadline::TimeLimit;
 
 /// How `ssh` is run.
 #[derive(Clone, Debug)]
@@ -13,7 +16,7 @@ pub struct Ssh {
     /// The user's replacement for `ssh`, as a command of the shell.
     pub command: Option<String>,
     /// How long one run may take.
-    pub limit: Duration,
+    pub limit: TimeLimit,
     /// The largest output, in bytes.
     pub max_bytes: u64,
 }
@@ -41,7 +44,12 @@ impl Ssh {
     /// # Errors
     ///
     /// The host is no plain name, or a limit is exceeded.
-    pub(crate) fn run(&self, host: &str, remote_command: &str) -> Result<(Vec<u8>, Termination), SshError> {
+    pub(crate) fn run(
+        &self,
+        host: &str,
+        remote_command: &str,
+        input: Option<Arc<[u8]>>,
+    ) -> Result<(Vec<u8>, Termination), SshError> {
         if !is_host(host) {
             return Err(SshError::NotAHost);
         }
@@ -51,15 +59,21 @@ impl Ssh {
             command.args(["-c", &format!("exec {own} \"$@\""), "ssh"]);
         }
         // ssh takes the first value of an option, so the user's own options win.
-        command.args(["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10", "--", host, remote_command]);
-        let mut process =
-            ChildProcess::start(&mut command, self.limit).map_err(|error| SshError::NotRun(reason(&error)))?;
+        command.args(["-T", "-o", "BatchMode=yes", "-o", "ConnectTimeout=10"]);
+        // A host that drops large packets lets the connection begin, and then says no more.
+        command.args(["-o", "ServerAliveInterval=5", "-o", "ServerAliveCountMax=2", "--", host, remote_command]);
+        let limit = self.limit.now();
+        let mut process = ChildProcess::start_with_input(&mut command, limit, input)
+            .map_err(|error| SshError::NotRun(reason(&error)))?;
         let mut output = Vec::new();
         match process.by_ref().take(self.max_bytes + 1).read_to_end(&mut output) {
-            Err(error) if error.kind() == ErrorKind::TimedOut => Err(SshError::TimedOut(self.limit)),
+            Err(error) if error.kind() == ErrorKind::TimedOut => Err(SshError::TimedOut(limit)),
             Err(error) => Err(SshError::NotRun(reason(&error))),
             Ok(count) if self.max_bytes < count as u64 => Err(SshError::TooLarge(self.max_bytes)),
-            Ok(_) => Ok((output, process.finish())),
+            Ok(_) => match process.finish() {
+                Termination { code: None, .. } => Err(SshError::TimedOut(limit)),
+                termination => Ok((output, termination)),
+            },
         }
     }
 }

@@ -41,7 +41,7 @@ impl Connection {
             Dcs::Etcd3(etcd) | Dcs::Etcd2(etcd) => Some(&mut etcd.tls),
             Dcs::Consul(consul) => Some(&mut consul.tls),
             Dcs::ZooKeeper(zookeeper) => zookeeper.tls.as_mut(),
-            Dcs::Raft(_) | Dcs::Exhibitor => None,
+            Dcs::Raft(_) | Dcs::Exhibitor | Dcs::OnMembers => None,
             Dcs::Kubernetes(kubernetes) => {
                 kubernetes.insecure = true;
                 None

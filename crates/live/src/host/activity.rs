@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::host::node::{Node, SectionResult, read_text};
-use crate::host::process::Process;
+use crate::host::process::{PatroniProcess, Process};
 
 /// `/proc` counts time in these, on every architecture that PostgreSQL supports.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -19,9 +19,18 @@ pub(crate) fn section(node: &Node) -> SectionResult {
     });
     Ok(Some(json!({
         "has_patroni": patroni.is_some(),
+        "patronictl": node.settings.patroni.as_ref().and_then(patronictl),
         "suspended": Vec::from_iter(suspended),
         "archive_command": postmaster.and_then(archive_command),
     })))
+}
+
+/// The words that run the patronictl of this Patroni with its configuration. It is installed beside it.
+fn patronictl(patroni: &PatroniProcess) -> Option<Value> {
+    let configuration = patroni.resolve(patroni.command.configuration.as_deref()?)?;
+    let daemon = patroni.command.program.as_deref().and_then(|program| patroni.resolve(program));
+    let program = daemon.map(|path| path.with_file_name("patronictl")).filter(|path| path.is_file());
+    Some(json!([program.unwrap_or_else(|| "patronictl".into()).to_str()?, "-c", configuration.to_str()?]))
 }
 
 /// The program at the end of the archiver's chain of children. Its arguments can hold secrets.

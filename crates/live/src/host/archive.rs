@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 use crate::host::node::{Node, SectionResult};
 use crate::host::permissions::{Need, examine, examine_listing};
+use crate::host::pgbackrest::RepositoryHost;
 use crate::host::postgresql_conf::Parameters;
 use crate::host::shell::Variables;
 use crate::host::{pgbackrest, programs, shell};
@@ -23,6 +24,15 @@ pub(super) fn pgbackrest_command(node: &Node) -> Option<Vec<String>> {
     // A member that is down has no process with an environment.
     let variables = variables(node, assignments).unwrap_or_else(|| assigned(assignments).collect());
     (shell::program_name(program) == "pgbackrest").then(|| pgbackrest::command(program, arguments, &variables))
+}
+
+/// The variables that the archiver gives to pgBackRest, and the host of its repository.
+pub(super) fn pgbackrest_surroundings(node: &Node, stanza: &str) -> Option<(Variables, Option<RepositoryHost>)> {
+    let words = archiver(&Parameters::of(node).ok()?)?;
+    let (assignments, _, arguments) = parts(&words)?;
+    let variables = variables(node, assignments).unwrap_or_else(|| assigned(assignments).collect());
+    let host = pgbackrest::repository_host(node, arguments, &variables, stanza);
+    Some((variables, host))
 }
 
 /// The words of the command in `archive_command` that does the work.

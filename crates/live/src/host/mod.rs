@@ -6,6 +6,7 @@
 pub(crate) mod accounts;
 mod activity;
 mod archive;
+pub(crate) mod archiver;
 mod boot;
 mod disks;
 mod files;
@@ -16,7 +17,7 @@ mod network;
 pub(crate) mod node;
 mod path_files;
 mod permissions;
-mod pgbackrest;
+pub(crate) mod pgbackrest;
 mod postgresql_conf;
 pub(crate) mod process;
 mod programs;
@@ -34,11 +35,23 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 
 use crate::client::clock;
-pub(crate) use crate::host::network::is_own_address;
+use crate::client::deadline::Deadline;
+pub(crate) use crate::host::network::{is_own_address, is_own_ip};
 use crate::host::node::{HostError, Node, NodeSettings, SectionResult};
 
 /// How long all sections together may take. A mount whose server is gone blocks for ever.
 const TIMEOUT: Duration = Duration::from_secs(4);
+
+/// How much of a host is read.
+#[derive(Clone, Copy, Debug)]
+pub struct HostOptions {
+    /// The key for marks of secret values, if this host is compared with another.
+    pub mark_key: Option<u128>,
+    /// Whether what only a restore or a major upgrade needs is read, too.
+    pub is_thorough: bool,
+    /// When the reading ends.
+    pub deadline: Deadline,
+}
 
 type SectionReader = fn(&Node) -> SectionResult;
 
@@ -66,18 +79,19 @@ pub(crate) const SECTIONS: [(&str, SectionReader); 19] = [
 ];
 
 /// The sections that this machine has, each with its value or the reason why it could not be read.
-pub(crate) fn read(settings: NodeSettings) -> Vec<(&'static str, Result<Value, HostError>)> {
+pub(crate) fn read(settings: NodeSettings, deadline: Deadline) -> Vec<(&'static str, Result<Value, HostError>)> {
     let (sender, receiver) = mpsc::channel();
     // Without a thread the sender is dropped, and every section is reported as unread.
     let _ = thread::Builder::new().spawn(move || {
         let node = Node::new(settings);
         SECTIONS.iter().try_for_each(|(_, read)| sender.send(read(&node)).ok())
     });
-    let deadline = Instant::now() + TIMEOUT;
+    let timeout = deadline.cap(TIMEOUT);
+    let deadline = Instant::now() + timeout;
     let (mut sections, mut lacks) = (Vec::new(), Vec::new());
     for (name, _) in SECTIONS {
         let answer = receiver.recv_timeout(deadline.saturating_duration_since(Instant::now()));
-        match answer.unwrap_or(Err(HostError::Timeout(TIMEOUT.as_secs()))).transpose() {
+        match answer.unwrap_or(Err(HostError::Timeout(timeout.as_secs()))).transpose() {
             Some(section) => sections.push((name, section)),
             None => lacks.push(name),
         }

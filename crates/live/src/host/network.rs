@@ -23,7 +23,8 @@ pub(crate) fn is_own_address(address: &str) -> bool {
     })
 }
 
-fn is_own_ip(ip: IpAddr) -> bool {
+/// Whether one of this machine's interfaces has this address.
+pub(crate) fn is_own_ip(ip: IpAddr) -> bool {
     let read = |path: &str| fs::read_to_string(path).unwrap_or_default();
     // Hosts that share a virtual address are often allowed to bind any address.
     match ip {

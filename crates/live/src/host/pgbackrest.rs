@@ -33,6 +33,16 @@ const ALIASES: [(&str, &str); 8] = [
 #[derive(Default)]
 struct Options(BTreeMap<String, (String, Option<PathBuf>)>);
 
+/// The host of a repository, as pgBackRest logs in there.
+#[derive(Clone, Debug)]
+pub(crate) struct RepositoryHost {
+    pub host: String,
+    pub user: String,
+    pub port: Option<u16>,
+    /// Its configuration file, unless that is the usual one.
+    pub configuration: Option<String>,
+}
+
 /// The entries of the section `archive`; `None` if the stanza or the content of a file is unknown.
 pub(crate) fn needs(node: &Node, arguments: &[String], variables: &Variables) -> Option<Vec<Value>> {
     let mut options = Options::of_command(arguments, variables);
@@ -88,6 +98,30 @@ pub(crate) fn command(program: &str, arguments: &[String], variables: &Variables
     let files = ["config", "config-path", "config-include-path"].into_iter();
     let files = files.filter_map(|name| Some(format!("--{name}={}", options.get(name)?)));
     [program.to_owned()].into_iter().chain(files).collect()
+}
+
+/// The first repository on a host that pgBackRest reaches with the usual ssh.
+pub(super) fn repository_host(
+    node: &Node,
+    arguments: &[String],
+    variables: &Variables,
+    stanza: &str,
+) -> Option<RepositoryHost> {
+    let mut options = Options::of_command(arguments, variables);
+    let (_, _, files) = configuration(node, &options);
+    let texts: Option<Vec<_>> = files.iter().map(|file| Some((file.as_path(), read_text(file).ok()?))).collect();
+    options.add_files(&texts?, stanza).ok()?;
+    let name = options.0.keys().find(|name| name.starts_with("repo") && name.ends_with("-host"))?;
+    let option = |suffix: &str| options.get(&format!("{name}-{suffix}")).map(str::to_owned);
+    if option("type").is_some_and(|kind| kind != "ssh") || options.get("cmd-ssh").is_some() {
+        return None;
+    }
+    Some(RepositoryHost {
+        host: options.get(name)?.to_owned(),
+        user: option("user").unwrap_or_else(|| "pgbackrest".to_owned()),
+        port: option("port").and_then(|port| port.parse().ok()),
+        configuration: option("config"),
+    })
 }
 
 /// The main file, an entry for each file and directory that is read, and the files.

@@ -19,7 +19,7 @@
 
 -- @section server
 SELECT jsonb_build_object(
-  'revision', 6,
+  'revision', 7,
   'version_num', current_setting('server_version_num')::int,
   'version', substring(current_setting('server_version') FROM '^[0-9a-z.]+'),
   'in_recovery', pg_is_in_recovery(),
@@ -448,6 +448,26 @@ SELECT jsonb_build_object(
     WHERE a.wait_event_type IS DISTINCT FROM 'Lock' AND a.wait_event IS DISTINCT FROM 'SyncRep'
     GROUP BY 1, 2, 3, 4 ORDER BY 6 DESC LIMIT 10) b))
 FROM sessions WHERE wait_event = 'SyncRep'
+
+-- @section writes monitor repeat revision=7
+-- What shows whether a primary takes writes. Only a transaction that has written has an ID, so `last_commit`, the newest ID that has
+-- committed, advances with writes and never with reads. `waiting` has the sessions that wait for WAL or for a write to a data file.
+SELECT jsonb_build_array(jsonb_build_object(
+  'at', extract(epoch FROM clock_timestamp()),
+  'flushed', CASE WHEN NOT pg_is_in_recovery() THEN pg_current_wal_flush_lsn() - '0/0' END,
+  'last_commit', CASE WHEN NOT pg_is_in_recovery() THEN (
+    SELECT max(id) FROM txid_snapshot_xmax(txid_current_snapshot()) next, generate_series(greatest(next - 1000, 3), next - 1) id
+    WHERE txid_status(id) = 'committed') END,
+  'waiting', (SELECT coalesce(jsonb_agg(w), '[]') FROM (
+    SELECT pid, wait_event AS event, extract(epoch FROM query_start) AS since FROM pg_stat_activity
+    WHERE backend_type = 'client backend' AND wait_event ~* '^(wal(write|sync|init|insert|buf)|datafile(write|extend|sync|immediatesync))'
+    ORDER BY query_start LIMIT 20) w)))
+
+-- @section checksum_failures since=120000 revision=7
+-- The pages with a wrong checksum that this server has read since its statistics were reset. A shared catalog has no database.
+SELECT coalesce(jsonb_agg(c), '[]') FROM (
+  SELECT datname AS database, checksum_failures AS count, extract(epoch FROM checksum_last_failure) AS last_at
+  FROM pg_stat_database WHERE checksum_failures > 0 ORDER BY checksum_last_failure DESC LIMIT 20) c
 
 -- @section prepared
 -- The identifier of a prepared transaction is the application's text, so it is left out.

@@ -235,9 +235,14 @@ impl Report<'_> {
         if let Some(deployment) = self.rollout.deployment.as_ref().filter(|it| it.way_in.dcs_url.is_some()) {
             target.patronictl = self.commands(deployment).target_on_this_host().patronictl;
         }
+        let on_members = self.rollout.deployment.as_ref().filter(|it| !it.way_in.patronictl_on_members.is_empty());
+        let patronictl = |command: &str, arguments: &str| match on_members {
+            Some(deployment) => self.commands(deployment).patronictl_near(None, command, arguments),
+            None => target.patronictl(command, arguments).into(),
+        };
         match step {
             Step::EditDynamic => {
-                let command = target.patronictl("edit-config", self.rollout.edit.as_deref().unwrap_or_default());
+                let command = patronictl("edit-config", self.rollout.edit.as_deref().unwrap_or_default());
                 let masked = if command.contains("***") { " Replace *** with the real value." } else { "" };
                 let has_parameter =
                     self.changes().any(|change| change.path.get(1).is_some_and(|it| it == "parameters"));
@@ -247,12 +252,12 @@ impl Report<'_> {
                 });
                 Some((
                     format!("Change the dynamic configuration.{masked}{}", overriding.unwrap_or_default()),
-                    Some(command.into()),
+                    Some(command),
                 ))
             }
             Step::Reload(nodes) => Some((
                 format!("Install the new configuration on {}, then reload Patroni.", nodes.join(", ")),
-                Some(target.patronictl("reload", &self.members(nodes).join(" ")).into()),
+                Some(patronictl("reload", &self.members(nodes).join(" "))),
             )),
             Step::RestartPatroni { of_files, of_environment, .. } => {
                 let news = [("configuration", of_files), ("environment", of_environment)]

@@ -1,9 +1,12 @@
 //! What measured rates add to the simulated times.
 
 use patrolint_decision::simulation::chance::SECOND;
+use patrolint_evidence::pooler_retry::PoolerTarget;
+use patrolint_evidence::snapshot::ClusterSnapshot;
 use patrolint_evidence::snapshot::probes::Probes;
 use patrolint_evidence::wal_retention::{SlotLifetime, WalRetention};
 
+use crate::maintenance::runbook;
 use crate::plan::Plan;
 use crate::plan::action::Verb;
 use crate::plan::step::Writes;
@@ -63,6 +66,21 @@ impl Plan {
             let seconds = replay.fold(0.0, f64::max) + probes.proxy_delay_seconds().unwrap_or(0.0);
             if let Writes::Pause(gap) | Writes::Return(gap) = &mut step.writes {
                 *gap += seconds.clamp(0.0, LONGEST_SECONDS).ceil() as i64 * SECOND;
+            }
+        }
+    }
+
+    /// Adds the time for which a pooler that has lost its server keeps turning clients away. One that the plan pauses loses none.
+    pub(crate) fn add_pooler_retries(&mut self, cluster: &ClusterSnapshot) {
+        let is_paused = !cluster.front_poolers().is_empty();
+        let in_front = cluster.pooler_retry_seconds(PoolerTarget::Leader).filter(|_| !is_paused);
+        let on_member = cluster.pooler_retry_seconds(PoolerTarget::OwnMember);
+        for step in self.steps.iter_mut().filter(|step| runbook::stops_primary(step)) {
+            // A promotion does not restart the candidate, so its own pooler keeps its server.
+            let own = on_member.filter(|_| step.action.verb != Verb::Switchover && !is_paused);
+            step.pooler_retry_seconds = in_front.into_iter().chain(own).reduce(f64::max).filter(|it| 0.0 < *it);
+            if let (Writes::Pause(gap), Some(seconds)) = (&mut step.writes, step.pooler_retry_seconds) {
+                *gap += seconds.min(LONGEST_SECONDS).ceil() as i64 * SECOND;
             }
         }
     }

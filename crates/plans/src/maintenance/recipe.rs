@@ -10,7 +10,7 @@ use patrolint_decision::simulation::node::{Daemon, Node};
 use patrolint_model::behaviour::Behaviour;
 
 use crate::maintenance::rehearsal::Rehearsal;
-use crate::plan::action::{Action, Verb};
+use crate::plan::action::{Action, PREPARED, Verb};
 use crate::plan::condition::{Aspect, Condition};
 use crate::plan::goal::Goal;
 use crate::plan::step::{Mishap, Obstacle};
@@ -49,7 +49,9 @@ impl Rehearsal {
                 self.take_all([Verb::Expire.on(old), Verb::Rename.with(old, new)])
             }
             Goal::Remove(name) => self.stop(name).and_then(|()| self.take(Verb::Retire.on(name))),
-            Goal::Add(name) => self.take(Verb::Add.on(name)),
+            Goal::Add(name) if self.facts.is_in_kubernetes => self.take(Verb::Add.on(name)),
+            // A member can be promoted as soon as it streams, so the clients and the backups have to know it before it starts.
+            Goal::Add(name) => self.take_all([Verb::Prepare.on(name), Verb::Add.with(name, PREPARED)]),
             Goal::Dcs => {
                 let servers = self.usual().dcs_servers();
                 let mut restarts: Vec<Action> =

@@ -154,6 +154,7 @@ impl Rehearsal {
             action: action.clone(),
             host: upkeep.and_then(|upkeep| upkeep.host.clone()),
             hosts_dcs,
+            pooler_retry_seconds: None,
             server_version: upkeep.and_then(|upkeep| upkeep.server_version),
             oldest_release: usual.nodes().iter().map(|node| node.release).min(),
             former: former

@@ -6,7 +6,7 @@ use patrolint_model::pod_owner::Operator;
 use patrolint_model::time::human_duration;
 
 use crate::maintenance::procedure_words;
-use crate::plan::action::{Action, Verb};
+use crate::plan::action::{Action, PREPARED, Verb};
 use crate::plan::step::{Step, Writes};
 use crate::plan::words;
 use crate::script::deployment::Deployment;
@@ -80,21 +80,43 @@ pub(crate) fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     }
 }
 
-/// What has to change around Patroni when a member comes or goes.
+/// What has to be in place before a new member starts, because it can then be promoted.
+pub(crate) fn before_joining(action: &Action, deployment: &Deployment) -> Vec<String> {
+    let Deployment { proxy_files, companions, .. } = deployment;
+    let (member, files) = (&action.subject, listed(&Vec::from_iter(proxy_files.iter().cloned())));
+    let is_prepared_here = action.verb == Verb::Prepare || (action.verb == Verb::Add && action.value != PREPARED);
+    if !is_prepared_here || deployment.kubernetes.is_some() {
+        return Vec::new();
+    }
+    let tasks = [
+        (action.verb == Verb::Prepare).then(|| {
+            format!("Install the same PostgreSQL and Patroni, and copy a member's configuration. Give it name: {member}, its own addresses and an empty data directory.")
+        }),
+        (!companions.is_empty()).then(|| format!("Set up {} on {member} as on the other members.", listed(companions))),
+        deployment.has_repository_host.then(|| format!("Add {member} to the stanza on the repository's host, and exchange the keys of ssh or TLS.")),
+        Some(if proxy_files.is_empty() {
+            format!("Add {member} to every proxy, and to the clients' lists of hosts.")
+        } else {
+            format!("Add a server for {member} to each backend in {files}, and reload HAProxy.")
+        }),
+        Some(format!("If any of this has to wait, give {member} the tag nofailover until it is done.")),
+    ];
+    tasks.into_iter().flatten().collect()
+}
+
+/// What has to change around Patroni after a member has come or gone.
 pub(crate) fn surroundings(step: &Step, deployment: &Deployment) -> Vec<String> {
     let Deployment { proxy_files, companions, .. } = deployment;
     let (member, files) = (&step.action.subject, listed(&Vec::from_iter(proxy_files.iter().cloned())));
     let tasks = match step.action.verb {
-        Verb::Add => vec![
-            (!companions.is_empty()).then(|| format!("Set up {} on {member} as on the other members.", listed(companions))),
-            (!proxy_files.is_empty()).then(|| format!("Add a server for {member} to each backend in {files}, and reload HAProxy.")),
-            deployment.way_in.is_of_site.then(|| format!("Run patrolint init again, so that it knows {member}.")),
-        ],
+        Verb::Add if step.action.value != PREPARED => {
+            vec![deployment.way_in.is_of_site.then(|| format!("Run patrolint init again, so that it knows {member}."))]
+        }
         Verb::Retire => vec![
             (!proxy_files.is_empty()).then(|| format!("Remove the servers of {member} from {files}, and reload HAProxy.")),
             (!companions.is_empty()).then(|| format!("Stop using {} on {member}.", listed(companions))),
+            deployment.has_repository_host.then(|| format!("Remove {member} from the stanza on the repository's host.")),
             step.hosts_dcs.then(|| format!("{member} also runs a DCS server. Before its host goes, add another one, and then remove this one, as with etcdctl member remove.")),
-            deployment.way_in.is_of_site.then(|| format!("Run patrolint init again, so that plan start no longer starts {member}.")),
         ],
         _ => return Vec::new(),
     };
@@ -105,7 +127,8 @@ pub(crate) fn surroundings(step: &Step, deployment: &Deployment) -> Vec<String> 
 pub(crate) fn archive_trial(step: &Step, deployment: &Deployment) -> Option<String> {
     let Action { verb, value, .. } = &step.action;
     let candidate = if value.is_empty() { "each candidate" } else { value };
-    (*verb == Verb::Switchover && deployment.archives == Some(true)).then(|| {
+    let is_tried = deployment.repository_users.contains(value);
+    (*verb == Verb::Switchover && deployment.archives == Some(true) && !is_tried).then(|| {
         format!(
             "Archiving fails if the new leader cannot reach the archive. Test that on {candidate} first, for example with pgbackrest info."
         )
@@ -114,10 +137,12 @@ pub(crate) fn archive_trial(step: &Step, deployment: &Deployment) -> Option<Stri
 
 /// Which measured times are part of the step's downtime.
 pub(crate) fn measured(step: &Step, deployment: &Deployment) -> Option<String> {
+    let pooler =
+        step.pooler_retry_seconds.map(|seconds| format!("{} until PgBouncer tries again", human_duration(seconds)));
     let candidate = match step.action.verb {
         Verb::Switchover => &step.action.value,
         Verb::Failover => &step.action.subject,
-        _ => return None,
+        _ => return pooler.map(|pooler| format!("including {pooler}")),
     };
     let replays = deployment.replay_seconds.iter().filter(|(name, _)| candidate.is_empty() || *name == candidate);
     let replay = replays.max_by(|one, two| one.1.total_cmp(two.1)).map(|(name, seconds)| {
@@ -125,7 +150,7 @@ pub(crate) fn measured(step: &Step, deployment: &Deployment) -> Option<String> {
     });
     let proxy =
         deployment.proxy_delay_seconds.map(|seconds| format!("{} for HAProxy to notice", human_duration(seconds)));
-    let parts: Vec<String> = replay.into_iter().chain(proxy).collect();
+    let parts: Vec<String> = replay.into_iter().chain(proxy).chain(pooler).collect();
     (!parts.is_empty()).then(|| format!("including {}", listed(&parts)))
 }
 

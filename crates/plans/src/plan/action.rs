@@ -26,6 +26,9 @@ pub(crate) const LAST_LEADER: &str = "last-leader";
 /// The value of [`Verb::RepairDcs`] if the servers work, and the keys of the cluster are gone.
 pub(crate) const LOST_KEYS: &str = "lost keys";
 
+/// The value of [`Verb::Add`] after [`Verb::Prepare`], when only the start is left to do.
+pub(crate) const PREPARED: &str = "prepared";
+
 /// The value of a reload that applies a password, other than that of replication.
 pub(crate) const PASSWORD: &str = "password";
 /// The value of a reload that changes the login of the WAL receiver.
@@ -74,6 +77,8 @@ pub enum Verb {
     Expire,
     /// Start it under the name in the value.
     Rename,
+    /// Set up the host of a new one, and tell the programs around the cluster of it.
+    Prepare,
     /// Start a new one.
     Add,
     /// Restart PostgreSQL, after which no restart is pending.

@@ -252,7 +252,8 @@ fn step<'a>(report: &'a Report, index: usize, step: &Step, deployment: &Deployme
         value: action.value.clone(),
         title: runbook::title(action, deployment),
         check: commands.guard(action),
-        drain: runbook::drain(step, deployment),
+        drain: runbook::drain(step, deployment)
+            .or_else(|| Some(runbook::before_joining(action, deployment).join(" ")).filter(|tasks| !tasks.is_empty())),
         prepare: commands.checkpoint(step),
         pause: [commands.set_servers(step, DRAIN), commands.pause(step)].concat(),
         resume: [
@@ -266,6 +267,9 @@ fn step<'a>(report: &'a Report, index: usize, step: &Step, deployment: &Deployme
         wait: commands.wait(&step.awaited),
         verify: commands.verify(action),
         checks_afterwards: [
+            Vec::from_iter(
+                commands.register(action).map(|command| format!("Run {command}, which saves the list of members.")),
+            ),
             runbook::surroundings(step, deployment),
             runbook::checks_afterwards(step, deployment, Detail::Full),
         ]

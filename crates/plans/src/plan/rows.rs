@@ -9,7 +9,7 @@ use crate::maintenance::runbook;
 use crate::plan::action::Verb;
 use crate::plan::report::Report;
 use crate::plan::step::{Step, Writes};
-use crate::plan::titles::{BEFORE, DATA_LOSS, DOWNTIME, PREPARE, RISK, THEN};
+use crate::plan::titles::{BEFORE, DATA_LOSS, DO, DOWNTIME, PREPARE, RISK, THEN};
 use crate::plan::words;
 use crate::rebuild::Rebuild;
 use crate::rebuild::report::{AS_POSTGRES, AS_ROOT};
@@ -76,6 +76,7 @@ pub(crate) fn of(report: &Report, index: usize, deployment: &Deployment, detail:
     }
     rows.commands("Check", true, commands.guard(&step.action));
     rows.sentences(PREPARE, is_usual, runbook::drain(step, deployment));
+    rows.sentences(DO, false, runbook::before_joining(&step.action, deployment));
     rows.commands(PREPARE, true, commands.checkpoint(step));
     rows.commands(PREPARE, true, commands.set_servers(step, DRAIN));
     rows.commands("Run", false, commands.pause(step));
@@ -84,6 +85,7 @@ pub(crate) fn of(report: &Report, index: usize, deployment: &Deployment, detail:
     rows.commands("Run", false, commands.resume(step));
     rows.commands("Run", true, [DOWN, READY].map(|setting| commands.set_servers(step, setting)).concat());
     rows.commands("Wait", false, commands.wait(&step.awaited));
+    rows.commands(THEN, false, commands.register(&step.action));
     rows.sentences(THEN, false, runbook::surroundings(step, deployment));
     rows.commands("Verify", true, commands.verify(&step.action));
     let is_usual_check = is_usual && step.action.verb != Verb::UpgradePostgres;

@@ -18,6 +18,8 @@ pub struct Step {
     pub(crate) host: Option<String>,
     /// Whether a server of the DCS runs there.
     pub(crate) hosts_dcs: bool,
+    /// How much of its downtime is the wait of a pooler that has lost its server, in seconds.
+    pub(crate) pooler_retry_seconds: Option<f64>,
     /// The oldest release of Patroni that a member runs before the step, if that is known.
     pub(crate) oldest_release: Option<PatroniVersion>,
     /// The `server_version_num` of its member before the step, if that is known.
@@ -45,6 +47,7 @@ impl Step {
             action,
             host: None,
             hosts_dcs: false,
+            pooler_retry_seconds: None,
             oldest_release: None,
             server_version: None,
             former: None,

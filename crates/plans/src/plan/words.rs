@@ -1,7 +1,7 @@
 //! Words for plans.
 
 use crate::plan::Progress;
-use crate::plan::action::{Action, LOST_KEYS, Verb};
+use crate::plan::action::{Action, LOST_KEYS, PREPARED, Verb};
 use std::cmp::Ordering;
 
 use patrolint_answer::phrase::{any_of, listed, size};
@@ -151,6 +151,8 @@ pub(crate) fn action_in_unit(action: &Action, unit: &str) -> String {
         Verb::Rename => {
             format!("Set name: {value} in the configuration of {subject}, then run systemctl start {unit} there")
         }
+        Verb::Prepare => format!("Set up the host of {subject}, but do not run Patroni there yet"),
+        Verb::Add if value == PREPARED => format!("Enable and start Patroni on {subject}"),
         Verb::Add => {
             format!("Configure Patroni on a new host with name: {subject} and an empty data directory, then start it")
         }
@@ -268,7 +270,7 @@ pub(crate) fn risk(step: &Step) -> Option<String> {
         return procedure_words::risk(step);
     }
     Some(match step.action.verb {
-        Verb::Wait | Verb::CatchUp | Verb::Examine | Verb::Expire | Verb::Fence | Verb::RepairDcs => return None,
+        Verb::Wait | Verb::CatchUp | Verb::Examine | Verb::Expire | Verb::Fence | Verb::RepairDcs | Verb::Prepare => return None,
         Verb::Stop => format!("Clients of {subject} are disconnected. If it has become the leader in the meantime, this causes a failover."),
         Verb::Start => format!("If {subject} has lost its data or cannot start, run patrolint plan recover --lost {subject} instead."),
         Verb::Reboot if step.hosts_dcs => "This host runs a DCS server. Check that the others have a majority without it.".to_owned(),

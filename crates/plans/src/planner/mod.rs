@@ -107,6 +107,7 @@ fn plan_from(
         plan.respect_owners(&dcs.owners);
     }
     plan.add_measured_delays(&cluster.probes);
+    plan.add_pooler_retries(cluster);
     // What a change of the leader depends on, a plan depends on.
     let question = match cluster.leader().filter(|_| !goal.is_rescue()) {
         Some(_) => Question::switchover(None),

@@ -142,14 +142,11 @@ impl Commands<'_> {
     /// The commands that save the dynamic configuration and remove the keys. patronictl asks for more if there is a leader, and fails.
     pub(crate) fn reset(&self, step: &Step) -> Vec<String> {
         let Some(rebuild) = self.rebuild.filter(|_| step.action.verb == Verb::ResetDcs) else { return Vec::new() };
-        let target = self.target_on_this_host();
+        let patronictl = |command| self.patronictl_near(Some(&rebuild.member), command, "");
         let file = format!("~/{}", quoted(&format!("dynamic-{}.yml", rebuild.tag)));
-        let save = format!("[ -s {file} ] || (umask 077; {} >{file})", target.patronictl("show-config", ""));
-        let remove = format!(
-            "printf '%s\\n' {} 'Yes I am aware' | {} >/dev/null",
-            quoted(self.scope),
-            target.patronictl("remove", "")
-        );
+        let save = format!("[ -s {file} ] || (umask 077; {} >{file})", patronictl("show-config"));
+        let remove =
+            format!("printf '%s\\n' {} 'Yes I am aware' | {} >/dev/null", quoted(self.scope), patronictl("remove"));
         rebuild.has_configuration.then_some(save).into_iter().chain([remove]).collect()
     }
 }

@@ -8,7 +8,7 @@ use patrolint_model::kubectl::Kubectl;
 use patrolint_model::syntax::shell::quoted;
 
 use crate::maintenance::runbook;
-use crate::plan::action::{Action, LAST_LEADER, Verb};
+use crate::plan::action::{Action, LAST_LEADER, PREPARED, Verb};
 use crate::plan::condition::{Aspect, Condition};
 use crate::plan::step::Step;
 use crate::plan::words;
@@ -90,6 +90,7 @@ impl<'a> Commands<'a> {
             _ if self.deployment.kubernetes.is_some() => None,
             Verb::Stop => Some(format!("stop {unit}")),
             Verb::Start => Some(format!("start {unit}")),
+            Verb::Add if action.value == PREPARED => Some(format!("enable --now {unit}")),
             Verb::Reboot => Some("reboot".to_owned()),
             Verb::Retire => Some(format!("disable {unit}")),
             Verb::ReloadPatroni => Some(format!("reload {unit}")),
@@ -180,7 +181,8 @@ impl<'a> Commands<'a> {
 
     /// For each host on which a step runs a command, one that shows beforehand that ssh and sudo work there.
     pub fn access(&self, steps: &[Step]) -> Vec<String> {
-        let uses_ssh = |step: &&Step| self.systemctl_arguments(&step.action).is_some();
+        // The host of a new member may not exist yet.
+        let uses_ssh = |step: &&Step| step.action.verb != Verb::Add && self.systemctl_arguments(&step.action).is_some();
         let logins: BTreeSet<String> = steps.iter().filter(uses_ssh).map(|step| self.ssh(step)).collect();
         let mut commands = Vec::from_iter(logins.iter().map(|ssh| format!("{ssh} sudo -l systemctl")));
         if self.rebuild.is_some() {
@@ -226,12 +228,33 @@ impl<'a> Commands<'a> {
         // The pod of the next leader is sure to run, and its environment names Patroni's configuration.
         let leaders = step.after.iter().filter(|it| it.aspect == Aspect::Leader).flat_map(|it| it.values.split(','));
         let pod = leaders.chain(self.deployment.ports.keys().map(String::as_str)).find(|name| *name != "none");
-        let kubernetes = self.kubectl().zip(pod.map(str::to_owned));
-        let target = match kubernetes {
-            Some(_) => CommandTarget { kubernetes, ..CommandTarget::of_scope(self.scope, self.group) },
-            None => self.target_on_this_host(),
+        let Some(kubernetes) = self.kubectl().zip(pod.map(str::to_owned)) else {
+            return Some(self.patronictl_near(pod, command, &rest));
         };
+        let target = CommandTarget { kubernetes: Some(kubernetes), ..CommandTarget::of_scope(self.scope, self.group) };
         Some(target.patronictl(command, &rest).into())
+    }
+
+    /// A command of patronictl on this host. If only the members have its configuration, it runs on one of them, if possible on this one.
+    pub fn patronictl_near(&self, member: Option<&str>, command: &str, arguments: &str) -> String {
+        let way_in = &self.deployment.way_in;
+        let on_members = &way_in.patronictl_on_members;
+        let mut choices =
+            member.into_iter().chain(self.deployment.ports.keys().chain(on_members.keys()).map(String::as_str));
+        let Some((member, patronictl)) = choices.find_map(|name| on_members.get_key_value(name)) else {
+            return self.target_on_this_host().patronictl(command, arguments).into();
+        };
+        let target =
+            CommandTarget { patronictl: Some(patronictl.clone()), ..CommandTarget::of_scope(self.scope, self.group) };
+        // ssh hands the command to a second shell.
+        format!("{} {}", way_in.ssh(member, None), quoted(&target.patronictl(command, arguments)))
+    }
+
+    /// The command that saves the new list of members after a step that changes it.
+    pub fn register(&self, action: &Action) -> Option<String> {
+        let changes_members = action.verb == Verb::Retire || (action.verb == Verb::Add && action.value == PREPARED);
+        let is_saved = self.deployment.way_in.is_of_site && self.deployment.kubernetes.is_none();
+        (changes_members && is_saved).then(|| format!("patrolint init --scope {}", quoted(self.scope)))
     }
 
     /// How patronictl reaches the cluster from the host on which the commands run.

@@ -12,6 +12,7 @@ use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_evidence::world::World;
 use patrolint_model::command::CommandTarget;
 use patrolint_model::pod_owner::Operator;
+use patrolint_model::probe::BACKUP_ACCESS;
 
 use crate::maintenance::estimates::replay_seconds;
 use crate::script::way_in::WayIn;
@@ -45,6 +46,10 @@ pub struct Deployment {
     pub(crate) proxy_files: BTreeSet<String>,
     /// The programs that run beside each member, such as PgBouncer.
     pub(crate) companions: Vec<String>,
+    /// Whether pgBackRest's repository is on a host of its own.
+    pub(crate) has_repository_host: bool,
+    /// The members that were seen to read the repository.
+    pub(crate) repository_users: BTreeSet<String>,
     /// Whether the leader archives WAL; `None`: that is not known.
     pub(crate) archives: Option<bool>,
     /// The logical slots in use on the leader; `None`: they are not known.
@@ -72,10 +77,10 @@ impl Deployment {
         let slots = leader.and_then(|probe| probe.sections.get("slots")?.as_array());
         let nodes = World::collect(cluster, Given::default()).nodes;
         let has_primary = nodes.values().any(|node| node.local.running && node.local.primary);
-        let mut archives = probes.hosts.values().filter_map(|host| host.sections.get("archive")?.as_array()).flatten();
+        let archives = probes.hosts.values().filter_map(|host| host.sections.get("archive")?.as_array()).flatten();
         let companions = [
             ("PgBouncer", probes.tools_of("pooler_access").next().is_some()),
-            ("pgBackRest", archives.any(|entry| entry["stanza"].is_string())),
+            ("pgBackRest", archives.clone().any(|entry| entry["stanza"].is_string())),
             ("vip-manager", probes.tools_of("vip_manager").next().is_some()),
         ];
         let stopped = nodes.iter().filter(|(_, node)| !has_primary && !node.local.running);
@@ -99,6 +104,10 @@ impl Deployment {
                 .filter_map(|facts| Some(facts["file"].as_str()?.to_owned()))
                 .collect(),
             companions: companions.into_iter().filter(|(_, runs)| *runs).map(|(name, _)| name.to_owned()).collect(),
+            has_repository_host: archives.clone().any(|entry| entry["has_repository_host"] == true),
+            repository_users: (probes.tools_of(BACKUP_ACCESS).filter(|access| access["result"] == "ok"))
+                .filter_map(|access| Some(access["member"].as_str()?.to_owned()))
+                .collect(),
             archives: leader
                 .and_then(|probe| Some(probe.field("settings", "archive_mode")["setting"].as_str()? != "off")),
             logical_slots: slots.map(|all| {

@@ -69,6 +69,8 @@ impl StepWriter<'_> {
         if !after.is_empty() {
             lines.push(with_conditions("await", &after));
         }
+        // It says itself what it could not reach, which is no failure of the step.
+        lines.extend(self.commands.register(&self.step.action).map(|command| format!("{command} </dev/null || true")));
         lines.push("record ended".to_owned());
         lines
     }

@@ -33,6 +33,8 @@ pub struct WayIn {
     pub ssh_hosts: BTreeMap<String, String>,
     /// The hosts that `init` has seen, by member. They count if a member has no key.
     pub saved_hosts: BTreeMap<String, String>,
+    /// If the cluster is read on its members' hosts: the command that runs patronictl on each, by member.
+    pub patronictl_on_members: BTreeMap<String, String>,
     /// Whether `site.yml` has all this, so that a command on the screen needs only the scope.
     pub is_of_site: bool,
     /// The directory in which the live cluster was read. Relative paths in `ssh_command` and in the configuration begin there.
@@ -47,7 +49,8 @@ impl WayIn {
 
     /// The configuration that the commands name. Another way in must not fall back on the usual path, which can lead to another cluster.
     pub(crate) fn configuration_path(&self) -> Option<&str> {
-        let has_other_way = self.has_configuration() || self.dcs_url.is_some();
+        let has_other_way =
+            self.has_configuration() || self.dcs_url.is_some() || !self.patronictl_on_members.is_empty();
         self.configuration.as_deref().or((!has_other_way).then_some(USUAL_CONFIGURATION))
     }
 

@@ -20,8 +20,7 @@ class DebianSite(Site):
     The members have the programs of `major` and of the newest version. The paths always have the version in them.
     """
 
-    # pgBackRest refuses to list the backups for root.
-    login, remote_command = OPERATOR, "sudo -n -u postgres patrolint capture"
+    login = OPERATOR
 
     def __init__(self, major, beside=None, gibibytes=None):
         add_users()

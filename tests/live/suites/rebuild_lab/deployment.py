@@ -36,8 +36,8 @@ def prepare_namespaces(scratch):
 class Site(Stage):
     """The operator works on `desk`, which is no member. A site `beside` another one shares its network and its ssh keys."""
 
-    # The user that the desk logs in as, and the `--remote-command` for `init` if the default does not do.
-    login, remote_command = "postgres", None
+    # The user that the desk logs in as.
+    login = "postgres"
 
     def __init__(self, major, beside=None, patroni=PATRONI):
         super().__init__((patroni, major), 3, beside and beside.network)

@@ -48,9 +48,7 @@ class Desk:
         login = self.site.run_on(self, "ssh", "-n", self.site.primary.address, "true")
         expect((login.code == 0) == plain_ssh, f"the exit code of a plain ssh is {login.code}: {login.text}")
         options = () if plain_ssh else ("--ssh-command", SSH_COMMAND)
-        if self.site.remote_command:
-            options += "--remote-command", self.site.remote_command
-        outcome = self.patrolint("init", "-c", CONFIGURATION, *(("--ssh", *options) if options else ()))
+        outcome = self.patrolint("init", "-c", CONFIGURATION, *options)
         expect(outcome.code == 0, "init has not reached everything")
 
     def entry(self, user="postgres"):

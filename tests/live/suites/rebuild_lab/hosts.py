@@ -29,6 +29,7 @@ case $* in
     'stop patroni') daemon --stop --oknodo --retry TERM/90 --remove-pidfile ;;
     'reload patroni') daemon --stop --signal HUP ;;
     'restart patroni') systemctl stop patroni && systemctl start patroni ;;
+    'disable patroni') ;;
     *) echo "The lab's systemctl does not know: $*" >&2 && exit 1 ;;
 esac"""
 SSHD = """ListenAddress {address}:{port}

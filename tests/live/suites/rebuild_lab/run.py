@@ -15,7 +15,7 @@ import traceback
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2]))
 
 from harness.runner import Arguments, Miss, expect, report
-from suites.rebuild_lab import kills, on_debian, rehearsals, restore_blockers, restores, twin, upgrade_blockers, upgrades
+from suites.rebuild_lab import first_use, kills, on_debian, rehearsals, restore_blockers, restores, twin, upgrade_blockers, upgrades
 from suites.rebuild_lab.debian_site import DebianSite
 from suites.rebuild_lab.deployment import NEWEST, Site, prepare_namespaces, rerun_in_namespaces
 from suites.rebuild_lab.plans import Plan
@@ -67,6 +67,9 @@ SCENARIOS = {
     "upgrade-killed-rollback": (kills.roll_upgrade_back, 15),
     "upgrade-guards": (upgrades.guards, 15),
     "upgrade-blockers": (upgrade_blockers.run, upgrade_blockers.OLD),
+    "debian-first-use": (first_use.set_up, 15),
+    "debian-outages": (first_use.outages, 15),
+    "debian-hazards": (first_use.hazards, 15),
     "debian-restore": (on_debian.restore, 15),
     "debian-upgrade": (on_debian.upgrade, 15),
     "debian-downtime": (on_debian.downtime, 15),
@@ -75,7 +78,8 @@ SCENARIOS = {
 
 def new_site(name, major):
     if name.startswith("debian"):
-        return DebianSite(major, gibibytes=2 if name == "debian-downtime" else None)
+        # Only a volume on the disk can be frozen.
+        return DebianSite(major, gibibytes={"debian-downtime": 2, "debian-outages": 0.1}.get(name))
     return Site(major, patroni=NEWEST[0]) if name == "upgrade-to-19" else Site(major)
 
 

@@ -26,6 +26,7 @@ RECORDINGS = {
 }
 # A live suite that expects the rule's finding on real servers.
 SUITES = {'PTL452': 'outage.py', 'PTL510': 'etcd.py', 'PTL511': 'consul.py'}
+SUITES |= dict.fromkeys(('PTL725', 'PTL727', 'PTL728'), 'rebuild_lab/first_use.py')
 
 
 def is_error_in(code, recording):

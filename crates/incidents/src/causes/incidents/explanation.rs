@@ -119,6 +119,7 @@ impl<'p> Maker<'_, 'p> {
             blocks_start: page.front.blocks_start,
             can_stop_primary: page.front.can_stop_primary(),
             is_error_series: page.front.event.iter().any(|id| is_series(id)),
+            is_refused_login: self.observations.is_refused_login(subject.observation),
             is_flapping: occurrence.is_flapping,
             is_ongoing: occurrence.is_ongoing(),
             finding: self.observations.all[subject.observation].finding.clone(),

@@ -58,11 +58,13 @@ struct HbaLine {
     users: Vec<String>,
     address: Option<String>,
     netmask: Option<String>,
+    /// If `address` is a host name: the addresses that it matches on the member's host.
+    resolved: Option<Vec<String>>,
     method: String,
     needs_certificate: bool,
 }
 
-/// A host name or a regular expression may match.
+/// A host name that was not resolved, or a regular expression, may match.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Match {
     No,
@@ -78,6 +80,8 @@ enum Refusal {
     Unknown,
     OtherMethod,
     Rejected,
+    /// The member has the leader's line, but its host resolves the name in it to other addresses.
+    HostName,
     Expired,
     Role,
 }
@@ -173,7 +177,13 @@ impl Access {
         if client.may_connect == Some(false) {
             Some(Refusal::Role)
         } else if lines.iter().all(|line| line.method == "reject") {
-            Some(Refusal::Rejected)
+            let has_same_name =
+                |own: &HbaLine| own.resolved.is_some() && passed.iter().any(|it| it.rule() == own.rule());
+            Some(if lines.is_empty() && self.lines.iter().any(has_same_name) {
+                Refusal::HostName
+            } else {
+                Refusal::Rejected
+            })
         } else if client.is_expired && lines.iter().all(|line| line.asks_for_password()) {
             Some(Refusal::Expired)
         } else if lines.iter().map(|it| it.rule()).eq(former.iter().map(|it| it.rule()))
@@ -220,7 +230,7 @@ impl HbaLine {
         let by_address = match (&client.address, self.address.as_deref(), &self.netmask) {
             (None, ..) | (_, Some("all"), _) => Match::Yes,
             (Some(own), Some(address), Some(mask)) => sure(network::contains(address, mask, own)),
-            _ => Match::Maybe,
+            (Some(own), ..) => self.resolved.as_ref().map_or(Match::Maybe, |addresses| sure(addresses.contains(own))),
         };
         let by_name = |name: &str, own: &str| {
             if name.starts_with('/') { Match::Maybe } else { sure(name == "all" || name == own) }
@@ -242,6 +252,20 @@ impl HbaLine {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_host_name_matches_only_the_addresses_that_the_member_finds_for_it() {
+        let client = Client { address: Some("10.0.0.7".to_owned()), ..Client::default() };
+        let resolving_to = |addresses: &[&str]| {
+            let mut access = access("host all all app.example.org md5");
+            access.lines[0].resolved = Some(addresses.iter().map(|it| (*it).to_owned()).collect());
+            access
+        };
+        let leader = resolving_to(&["10.0.0.7"]);
+        let former = leader.lines_for(&client);
+        assert_eq!(resolving_to(&["10.0.0.7"]).refusal(&client, &former), None);
+        assert_eq!(resolving_to(&[]).refusal(&client, &former), Some(Refusal::HostName));
+    }
 
     /// Reads lines such as `host all app fd00::/8 md5`, separated by semicolons.
     fn access(text: &str) -> Access {

@@ -28,6 +28,7 @@ use patrolint_model::probe::LoginFailure;
 
 use crate::client::Pending;
 use crate::client::address::Address;
+use crate::client::deadline::TimeLimit;
 use crate::client::postgresql::login::Login;
 use crate::client::postgresql::ssl_options::SslMode;
 use crate::client::postgresql::wire::{Established, Wire};
@@ -110,6 +111,9 @@ pub(crate) enum SqlError {
     /// PgBouncer has one code for all its refusals.
     #[error("it refuses the login, as PgBouncer does for a wrong password, an unknown database or too many clients")]
     Pooler,
+    /// PgBouncer could not log in at its server, and turns clients away until it has tried again.
+    #[error("PgBouncer has no connection to its server")]
+    PoolerWithoutServer,
     /// The password is wrong or has expired.
     #[error("it refuses the password")]
     Password,
@@ -149,6 +153,7 @@ impl SqlError {
             Self::Password => LoginFailure::Password,
             Self::Withheld | Self::NoPassword | Self::Pooler | Self::Hba | Self::Role => LoginFailure::Credentials,
             Self::NoAddress
+            | Self::PoolerWithoutServer
             | Self::Tls(_)
             | Self::Pod(_)
             | Self::Denied
@@ -162,7 +167,7 @@ impl SqlError {
 /// A connection to one database.
 pub(crate) struct Session {
     client: Client,
-    limit: Duration,
+    limit: TimeLimit,
     /// When the server's certificate expires, and its names.
     pub certificate: Option<Value>,
 }
@@ -182,7 +187,12 @@ impl Session {
     /// # Errors
     ///
     /// The server does not answer in time, or refuses.
-    pub async fn open(server: &Server, login: &Login, purpose: Purpose<'_>, limit: Duration) -> Result<Self, SqlError> {
+    pub async fn open(
+        server: &Server,
+        login: &Login,
+        purpose: Purpose<'_>,
+        limit: TimeLimit,
+    ) -> Result<Self, SqlError> {
         if let Some(reason) = &login.ssl.unmet_demand {
             return Err(SqlError::Tls(reason.clone()));
         }
@@ -203,6 +213,7 @@ impl Session {
                 (result, _) => result,
             }
         };
+        let limit = limit.now();
         timeout(limit, attempts).await.map_err(|_| SqlError::Timeout(limit))?.map_err(|(error, _)| error)
     }
 
@@ -212,7 +223,7 @@ impl Session {
         login: &Login,
         purpose: Purpose<'_>,
         mode: SslMode,
-        limit: Duration,
+        limit: TimeLimit,
     ) -> Result<Self, (SqlError, bool)> {
         let database = match purpose {
             Purpose::Database(name) => name,
@@ -252,9 +263,10 @@ impl Session {
     /// The server refuses it, or does not answer in time.
     pub async fn json(&self, query: &str) -> Result<Value, SqlError> {
         // The statements of one message are one transaction.
-        let text = read_only(query, self.limit);
-        let answer = timeout(self.limit, self.client.simple_query(&text)).await;
-        let messages = answer.map_err(|_| SqlError::Timeout(self.limit))?.map_err(|error| classify(&error))?;
+        let limit = self.limit.now();
+        let text = read_only(query, limit);
+        let answer = timeout(limit, self.client.simple_query(&text)).await;
+        let messages = answer.map_err(|_| SqlError::Timeout(limit))?.map_err(|error| classify(&error))?;
         let row = messages.iter().find_map(|it| if let SimpleQueryMessage::Row(row) = it { Some(row) } else { None });
         match row.map(|row| row.try_get(0)) {
             Some(Ok(Some(text))) => serde_json::from_str(text).map_err(|_| SqlError::Protocol),
@@ -282,8 +294,18 @@ fn classify_login(error: &tokio_postgres::Error) -> SqlError {
     match classify(error) {
         // "must be superuser or replication role to start walsender"
         SqlError::Denied => SqlError::Role,
-        SqlError::State(state) if state == SqlState::PROTOCOL_VIOLATION.code() => SqlError::Pooler,
+        SqlError::State(state) if state == SqlState::PROTOCOL_VIOLATION.code() => classify_pooler(error),
         error => error,
+    }
+}
+
+/// Source: PgBouncer, `check_fast_fail` in objects.c, 1.12 to 1.24. Its messages are not translated.
+fn classify_pooler(error: &tokio_postgres::Error) -> SqlError {
+    let message = error.as_db_error().map_or("", |error| error.message());
+    if message.contains("cannot connect to server") || message.contains("server login has been failing") {
+        SqlError::PoolerWithoutServer
+    } else {
+        SqlError::Pooler
     }
 }
 

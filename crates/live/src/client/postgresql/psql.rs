@@ -1,11 +1,10 @@
 //! Runs the queries with psql in a member's pod. Operators admit the superuser on the local socket, so no password is needed.
 
-use std::time::Duration;
-
 use serde_json::Value;
 use tokio_postgres::error::SqlState;
 
 use crate::client::Pending;
+use crate::client::deadline::TimeLimit;
 use crate::client::pods::Pods;
 use crate::client::postgresql::{APPLICATION_NAME, Database, SqlError, of_state, read_only};
 
@@ -26,7 +25,7 @@ pub(crate) struct Psql<'a> {
     /// The name of the database.
     pub database: &'a str,
     /// The longest wait for a query.
-    pub limit: Duration,
+    pub limit: TimeLimit,
 }
 
 impl Database for Psql<'_> {
@@ -42,8 +41,9 @@ impl Database for Psql<'_> {
 
 impl Psql<'_> {
     async fn run(&self, queries: &[String]) -> Result<String, SqlError> {
-        let transaction =
-            |query: &String| format!("BEGIN; {};\n\\echo {MARK}:SQLSTATE\nROLLBACK;\n", read_only(query, self.limit));
+        let transaction = |query: &String| {
+            format!("BEGIN; {};\n\\echo {MARK}:SQLSTATE\nROLLBACK;\n", read_only(query, self.limit.now()))
+        };
         let script = queries.iter().map(transaction).collect::<String>() + "\\quit\n";
         let [user, database] = [self.user, self.database].map(|name| name.replace('\\', "\\\\").replace('\'', "\\'"));
         let connection =
