@@ -3,7 +3,7 @@
 
 mod remarks;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::Duration;
 
@@ -31,6 +31,9 @@ pub const DEFAULT_SINCE: TimeBound = TimeBound::BeforeEnd(2 * 3600);
 
 /// The most that the logs of all members may take together, in bytes.
 const MAX_MEMBERS_LOG_BYTES: usize = 48 << 20;
+
+/// The same if the answer has a deadline, because the logs are analysed after it. Their ends are kept.
+const MAX_HURRIED_LOG_BYTES: usize = 6 << 20;
 
 /// A host that became known late is visited only if so much time is left. Otherwise its silence would mean nothing.
 const SHORTEST_VISIT: Duration = Duration::from_secs(2);
@@ -89,7 +92,11 @@ impl Collection<'_> {
             (None, _) => picture.failures().for_each(|failure| Failure::new(failure).warn()),
         }
         let mut all_logs = Vec::new();
-        let share = MAX_MEMBERS_LOG_BYTES / (hosts.len() + own_logs.len()).max(1);
+        let room = self.online.deadline.time_left().map_or(MAX_MEMBERS_LOG_BYTES, |_| MAX_HURRIED_LOG_BYTES);
+        let members = BTreeSet::from_iter(
+            own_logs.iter().map(|it| it.sources.member.as_ref()).chain(hosts.iter().map(|(it, _)| Some(&it.name))),
+        );
+        let share = room / members.len().max(1);
         for (member, result) in hosts {
             match result {
                 Ok(logs) => all_logs.push(logs),

@@ -90,7 +90,13 @@ impl Unknown {
     /// Whether it is about what happened, which says nothing beside an observed present.
     pub fn is_of_past(&self) -> bool {
         matches!(self.subject, About::Logs | About::LogsOf(_) | About::Log(_))
-            && matches!(self.kind, UnknownKind::Unexplained | UnknownKind::CutShort)
+            && matches!(
+                self.kind,
+                UnknownKind::Unexplained
+                    | UnknownKind::CutShort
+                    | UnknownKind::LimitReached
+                    | UnknownKind::UnknownOutput
+            )
     }
 }
 

@@ -24,7 +24,7 @@ use patrolint_model::bounds::{MAX_LOGGED_CLUSTERS, MAX_PASTED_BYTES};
 use patrolint_model::dcs_key::RawValue;
 use patrolint_model::disclosure;
 use patrolint_model::disclosure::Origin;
-use patrolint_model::unknown::{Unknown, UnknownKind};
+use patrolint_model::unknown::{About, Unknown, UnknownKind};
 
 use crate::assemble::projects::SAVED;
 use crate::assemble::{Assembly, DEFAULT_NAMESPACE};
@@ -147,7 +147,8 @@ impl Assembly {
             // A message that is routine inside a log, such as that of pg_isready, can be the news by itself.
             self.read_as_logs.extend(log.has_log().then(|| file.name.clone()));
         }
-        let other = if log.is_only_log() && log.has_messages() {
+        let is_collected = self.collected_logs.contains(&file.name) && file.unread.is_none();
+        let other = if is_collected || (log.is_only_log() && log.has_messages()) {
             self.remainders.push((log.name.clone(), LoggedText { text: log.appended_text() }));
             self.snapshot.has_logs = true;
             self.snapshot.read.push(ReadFile { name: log.name.clone(), form: LOG_FORM.into() });
@@ -163,9 +164,18 @@ impl Assembly {
         other
     }
 
+    /// What a capture's own log leaves open has no bearing once that capture has shown the present.
+    fn about_log(&self, name: &str) -> About {
+        if self.collected_logs.contains(name) { About::Log(name.to_owned()) } else { name.into() }
+    }
+
     fn keep_lines(&mut self, mut log: FileLog) {
         if log.is_not_understood() {
-            self.snapshot.gaps.push(Unknown::new(&log.name, UnknownKind::UnknownOutput, NOT_UNDERSTOOD));
+            self.snapshot.gaps.push(Unknown::new(
+                self.about_log(&log.name),
+                UnknownKind::UnknownOutput,
+                NOT_UNDERSTOOD,
+            ));
         }
         let ReadLogs { material, other_lines, .. } = &mut self.logs;
         if self.snapshot.is_for_diagnosis {
@@ -256,7 +266,11 @@ impl Assembly {
 
     fn account_for_logs(&mut self, material: &Material, unplaced: impl Iterator<Item = String>, is_only_state: bool) {
         for gap in material.gaps() {
+            let subject =
+                if let About::Named(name) = &gap.subject { self.about_log(name) } else { gap.subject.clone() };
+            let gap = Unknown { subject, ..gap };
             match gap.kind {
+                _ if self.snapshot.has_collected_logs && gap.is_of_past() => self.snapshot.gaps.push(gap),
                 UnknownKind::LimitReached => self.exceeds(&gap.subject.to_string(), gap.reason),
                 _ => self.snapshot.gaps.push(gap),
             }

@@ -148,6 +148,7 @@ impl Snapshot {
         assembly.snapshot.problems = newer_captures::remove(&mut files);
         assembly.named = files.iter().filter(|file| file.named).map(|file| file.name.clone()).collect();
         assembly.snapshot.has_collected_logs = files.iter().any(CaptureAdditions::lists_logs);
+        assembly.collected_logs = CaptureAdditions::collected_logs(&files);
         let mut order = HashMap::new();
         if diagnosis.is_some() {
             order.extend(files.iter().map(|file| file.name.clone()).zip(0_usize..));
@@ -156,6 +157,10 @@ impl Snapshot {
         let remainders = assembly.take_large_logs(&mut files);
         if diagnosis.is_some() {
             files = assembly.take_all_logs(files);
+        } else {
+            // Every command reads these as a diagnosis does, so that all come to one verdict.
+            let collected = files.extract_if(.., |file| assembly.collected_logs.contains(&file.name)).collect();
+            files.extend(assembly.take_all_logs(collected));
         }
         files.extend(remainders);
         assembly.budget.admits(files.iter().map(|file| file.bytes.len() + Load::Rows(1).bytes()).sum());
@@ -212,6 +217,8 @@ struct Assembly {
     projects: Projects,
     /// The scope that the question is about.
     wanted: Option<String>,
+    /// The files that a capture has collected as a member's logs. Nobody has pasted anything into them.
+    collected_logs: BTreeSet<String>,
     /// Directories, each with a cluster that a file in it names.
     places: BTreeSet<(String, usize)>,
     /// The clusters of each scope.

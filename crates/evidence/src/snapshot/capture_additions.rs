@@ -1,10 +1,13 @@
 //! What a capture tells a diagnosis beside its logs: the changes in the DCS, and which logs it lacks.
 
+use std::collections::BTreeSet;
+
 use patrolint_formats::capture_additions;
 use patrolint_formats::capture_additions::{
     KEY_HISTORY_MARK, KeyHistory, LEFT_OUT, LOG_SOURCES_MARK, LogSources, is_harmless_omission,
 };
 use patrolint_formats::input::RawFile;
+use patrolint_formats::path::directory;
 use patrolint_model::secrets::prose;
 use patrolint_model::source_map::one_line;
 use patrolint_model::unknown::{About, Unknown, UnknownKind};
@@ -47,6 +50,17 @@ impl CaptureAdditions {
     /// Whether the file is a capture's list of the logs that it collected.
     pub(crate) fn lists_logs(file: &RawFile) -> bool {
         capture_additions::read::<LogSources>(LOG_SOURCES_MARK, &file.bytes).is_some()
+    }
+
+    /// The names of the logs that those lists have.
+    pub(crate) fn collected_logs(files: &[RawFile]) -> BTreeSet<String> {
+        let mut names = BTreeSet::new();
+        for file in files {
+            let Some(list) = capture_additions::read::<LogSources>(LOG_SOURCES_MARK, &file.bytes) else { continue };
+            let logs = list.sources.iter().filter_map(|source| source.file.as_ref());
+            names.extend(logs.map(|log| format!("{}/{log}", directory(&file.name))));
+        }
+        names
     }
 
     /// The changes of a cluster's keys, the oldest first.

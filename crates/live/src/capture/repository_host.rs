@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use patrolint_formats::input::child_process::ChildProcess;
 use patrolint_model::syntax::shell::quoted;
 
-use crate::client::ssh::{is_host, is_plain_name};
+use crate::client::ssh::{is_host, is_plain_name, shell_command};
 use crate::host::archiver::Archiver;
 use crate::host::is_own_ip;
 use crate::host::pgbackrest::RepositoryHost;
@@ -41,7 +41,7 @@ pub(super) fn facts(archiver: &Archiver, stanza: &str, limit: Duration) -> Optio
         configuration.as_deref().map_or("/etc/pgbackrest/pgbackrest.conf /etc/pgbackrest.conf".to_owned(), quoted);
     let mut command = archiver.command("ssh");
     command.args(["-T", "-o", "BatchMode=yes", "-l", user]).args(port.map(|port| format!("-p{port}")));
-    command.args(["--", host, &format!("sh -c {} sh {stanza} {files}", quoted(SCRIPT))]);
+    command.args(["--", host, &format!("{} sh {stanza} {files}", shell_command(SCRIPT))]);
     let mut process = ChildProcess::start(&mut command, limit).ok()?;
     let mut text = String::new();
     process.by_ref().take(MAX_OUTPUT_BYTES).read_to_string(&mut text).ok()?;

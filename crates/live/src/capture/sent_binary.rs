@@ -7,7 +7,7 @@ use object::elf::FileHeader64;
 use object::read::elf::{FileHeader as _, ProgramHeader as _};
 use object::{Endianness, pod};
 
-use patrolint_model::syntax::shell::quoted;
+use crate::client::ssh::shell_command;
 
 /// The exit code of [`RECEIVER`] if it could not store the program.
 pub(super) const NOT_STORED: i32 = 125;
@@ -24,7 +24,8 @@ free=$(df -Pk "$folder" | awk 'END { print $4 }')
 is_open=$?; rm -rf "$folder"
 [ "$free" -gt $((size / 1024 * 4)) ] || { echo "${folder%/*} is nearly full" >&2; exit 125; }
 [ "$is_open" = 0 ] && timeout 300 cat >&4 && [ "$(wc -c <&3)" -eq "$size" ] || exit 125
-exec /proc/self/fd/3 "$@" 4>&- </dev/null"#;
+exec 4>&-
+exec /proc/self/fd/3 "$@" </dev/null"#;
 
 /// This program without its symbols.
 #[derive(Clone, Debug)]
@@ -44,7 +45,7 @@ impl SentBinary {
 
     /// The words of the shell that stand in for `patrolint` in a remote command.
     pub(super) fn receiver(&self) -> String {
-        format!("sh -c {} patrolint {}", quoted(RECEIVER), self.0.len())
+        format!("{} patrolint {}", shell_command(RECEIVER), self.0.len())
     }
 }
 

@@ -3,9 +3,7 @@
 use crate::capture::remote_error::RemoteError;
 use crate::capture::visit::for_each_host;
 use crate::capture::waiting::Waits;
-use crate::client::ssh::Ssh;
-
-use patrolint_model::syntax::shell::quoted;
+use crate::client::ssh::{Ssh, shell_command};
 
 /// Prints a word for each fact. The versions between two releases have one number, so the newest option is tried, too.
 const SCRIPT: &str = r#"echo
@@ -62,7 +60,7 @@ pub fn survey_all(ssh: &Ssh, hosts: &[Vec<String>], waits: &Waits) -> Vec<Result
 fn survey(ssh: &Ssh, host: &str, waits: &Waits) -> Result<HostSurvey, RemoteError> {
     let _wait = waits.begin(format!("the host {host}"));
     let (output, termination) =
-        ssh.run(host, &format!("sh -c {} sh {}", quoted(SCRIPT), env!("CARGO_PKG_VERSION")), None)?;
+        ssh.run(host, &format!("{} sh {}", shell_command(SCRIPT), env!("CARGO_PKG_VERSION")), None)?;
     if let Some(code @ 1..) = termination.code {
         return Err(RemoteError::of_exit(code, &termination));
     }

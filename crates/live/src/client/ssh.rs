@@ -78,6 +78,11 @@ impl Ssh {
     }
 }
 
+/// The start of a remote command that runs a script of several lines in `sh`, whatever the login shell is. `$0` has to follow.
+pub(crate) fn shell_command(script: &str) -> String {
+    format!("sh -c '{}'", script.replace('\'', r"'\''"))
+}
+
 /// Whether a text is a host name or an IP address. ssh passes the host to the shell in a `ProxyCommand`, so `--` is not enough.
 pub fn is_host(text: &str) -> bool {
     is_plain_name(text) || text.parse::<std::net::Ipv6Addr>().is_ok()

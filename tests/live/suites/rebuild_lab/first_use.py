@@ -183,7 +183,8 @@ def expect_host_name(site, leader, candidate):
     by_name = ["hostssl all batch batch.example.org scram-sha-256"]
     others = [line.replace("hostssl all all", "hostssl all postgres,app") for line in hba]
     site.execute(leader, f"CREATE ROLE batch LOGIN PASSWORD '{SECRET}'")
-    leader.must(f"(cat /etc/hosts; echo {site.network.address} batch.example.org) >/run/hosts; mount --bind /run/hosts /etc/hosts", user="root")
+    entry = f"{site.network.address} batch.example.org"
+    leader.must(f"(cat /etc/hosts; echo {entry}) >/run/hosts; mount --bind /run/hosts /etc/hosts", user="root")
     for member in site.members:
         member.set({"postgresql.pg_hba": by_name + others})
         member.systemctl("reload")
@@ -195,7 +196,8 @@ def expect_host_name(site, leader, candidate):
 
     site.wait(is_admitted)
     site.loop(2)
-    client = site.client_of("psql", "-X", dsn, "-c", "SELECT pg_sleep(600)")
-    with changed(lambda: (client.kill(), site.execute(leader, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'batch'"))):
-        site.wait(lambda: leader.sql("SELECT count(*) FROM pg_stat_activity WHERE usename = 'batch'") == "1")
+    site.client_of("psql", "-X", dsn, "-c", "SELECT pg_sleep(600)")
+    sessions = "FROM pg_stat_activity WHERE usename = 'batch'"
+    with changed(lambda: site.execute(leader, f"SELECT pg_terminate_backend(pid) {sessions}")):
+        site.wait(lambda: leader.sql(f"SELECT count(*) {sessions}") == "1")
         expect_no_go(site, candidate, "PTL792")
