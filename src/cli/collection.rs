@@ -132,8 +132,10 @@ impl Collection<'_> {
             (self.state(), visits.join().expect("no input causes a panic").unwrap_or_default())
         });
         let (mut picture, mut failure) = state?;
-        let has_no_state =
-            matches!(failure, None | Some(CaptureError::NoAnswer { .. } | CaptureError::NoMember { .. }));
+        let has_no_state = matches!(
+            failure,
+            None | Some(CaptureError::NoAnswer { .. } | CaptureError::NoMember { .. } | CaptureError::NoHostRead)
+        );
         if has_no_state && picture.adopt_state(archives.values().flatten().map(Vec::as_slice)) {
             failure = None;
             if self.target.dcs == Dcs::OnMembers {

@@ -6,7 +6,6 @@ use patrolint_evidence::snapshot::ClusterSnapshot;
 use patrolint_evidence::snapshot::probes::Probes;
 use patrolint_evidence::wal_retention::{SlotLifetime, WalRetention};
 
-use crate::maintenance::runbook;
 use crate::plan::Plan;
 use crate::plan::action::Verb;
 use crate::plan::step::Writes;
@@ -75,7 +74,7 @@ impl Plan {
         let is_paused = !cluster.front_poolers().is_empty();
         let in_front = cluster.pooler_retry_seconds(PoolerTarget::Leader).filter(|_| !is_paused);
         let on_member = cluster.pooler_retry_seconds(PoolerTarget::OwnMember);
-        for step in self.steps.iter_mut().filter(|step| runbook::stops_primary(step)) {
+        for step in self.steps.iter_mut().filter(|step| step.stops_primary()) {
             // A promotion does not restart the candidate, so its own pooler keeps its server.
             let own = on_member.filter(|_| step.action.verb != Verb::Switchover && !is_paused);
             step.pooler_retry_seconds = in_front.into_iter().chain(own).reduce(f64::max).filter(|it| 0.0 < *it);

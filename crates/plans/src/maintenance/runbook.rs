@@ -56,20 +56,13 @@ fn in_resource(Action { verb, subject, value }: &Action, operator: Operator) -> 
     }
 }
 
-/// Whether the step stops a running primary.
-pub(crate) fn stops_primary(step: &Step) -> bool {
-    let is_restart = matches!(step.action.verb, Verb::Restart | Verb::RestartFirst | Verb::RestartAgain);
-    let leads = step.after.iter().any(|it| it.to_string() == format!("leader={}", step.action.subject));
-    matches!(step.writes, Writes::Pause(_)) && (step.action.verb == Verb::Switchover || is_restart && leads)
-}
-
 /// How to take the clients off the member before the step, or what else a person prepares.
 pub(crate) fn drain(step: &Step, deployment: &Deployment) -> Option<String> {
     let subject = &step.action.subject;
     match step.action.verb {
         Verb::Stop if step.action.is_of_whole_cluster() => (step.stopped_members().count() == 1)
             .then(|| "Stop the applications first, so that the replicas have their last commits.".to_owned()),
-        _ if stops_primary(step) => Some(format!("Stop batch jobs, because {subject} will abort open transactions.")),
+        _ if step.stops_primary() => Some(format!("Stop batch jobs, because {subject} will abort open transactions.")),
         Verb::Stop if deployment.read_servers.iter().any(|server| server.member == *subject) => None,
         Verb::Stop | Verb::Reinit | Verb::Restart | Verb::RestartFirst if deployment.kubernetes.is_none() => {
             Some(format!(

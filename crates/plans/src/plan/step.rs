@@ -64,6 +64,13 @@ impl Step {
             && self.after.contains(&Aspect::Leader.is("", "none"))
     }
 
+    /// Whether it stops a running primary.
+    pub(crate) fn stops_primary(&self) -> bool {
+        let is_restart = matches!(self.action.verb, Verb::Restart | Verb::RestartFirst | Verb::RestartAgain);
+        matches!(self.writes, Writes::Pause(_))
+            && (self.action.verb == Verb::Switchover || is_restart && self.leaves_subject_leading())
+    }
+
     /// Whether its member is the leader after it.
     pub(crate) fn leaves_subject_leading(&self) -> bool {
         self.after.contains(&Aspect::Leader.is("", &self.action.subject))

@@ -109,7 +109,7 @@ impl<'a> Commands<'a> {
         let subject = &step.action.subject;
         let port = self.deployment.ports.get(subject).filter(|port| **port != 5432);
         let psql = format!("psql -X{} -c CHECKPOINT", port.map(|port| format!(" -p {port}")).unwrap_or_default());
-        (runbook::stops_primary(step) || step.stops_cluster() && self.rebuild.is_none()).then(|| match self.kubectl() {
+        (step.stops_primary() || step.stops_cluster() && self.rebuild.is_none()).then(|| match self.kubectl() {
             Some(kubectl) => format!("{}{psql} -U postgres", kubectl.exec(subject)),
             None => format!("{} sudo -iu postgres {psql}", self.ssh(step)),
         })
@@ -148,7 +148,7 @@ impl<'a> Commands<'a> {
     }
 
     fn poolers(&self, step: &Step) -> impl Iterator<Item = &FrontPooler> {
-        self.deployment.front_poolers.iter().filter(|_| runbook::stops_primary(step))
+        self.deployment.front_poolers.iter().filter(|_| step.stops_primary())
     }
 
     /// Each database has its own command, because the exit code of psql is that of its last statement.
