@@ -22,9 +22,11 @@ use patrolint_output::report::Report;
 use crate::cli::Failure;
 use crate::cli::files::leave_out_standard_output;
 use crate::cli::input_options::{ClusterChoice, PostgresOption, TimeOption};
+use crate::cli::judge::Judge;
 use crate::cli::online_hint::OnlineHint;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
 use crate::cli::rule_options::RuleOptions;
+use crate::cli::settings_options::{Found, SettingsOptions};
 use crate::cli::what_if_options::SetOption;
 
 #[derive(Debug, Args)]
@@ -102,6 +104,11 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
             .with_help("to read files, name logs, a ticket, a capture, a directory, or - for standard input")
             .suggesting(OnlineHint::default()));
     }
+    // The verdict on a running cluster is that of `status`, which follows the settings.
+    let settings = match captured {
+        Some(_) => SettingsOptions::default().find(&[], arguments.time.now)?,
+        None => Found::default(),
+    };
     // A capture is cut to the period already, by the clock of each host.
     let since = arguments.since.filter(|_| captured.is_none());
     let redaction = match arguments.redact {
@@ -134,13 +141,13 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let options = choice.options(given);
     #[cfg(feature = "online")]
     let options = crate::Options { scope: arguments.live.online.kubernetes.scope().or(options.scope), ..options };
-    let (registry, pages) = (arguments.rules.registry()?, arguments.rules.causes()?);
+    let judge = Judge::new(settings, &arguments.rules, given)?;
     let facts = [arguments.set.facts.clone(), choice.facts()].concat();
-    let analysis = loading::load_with_logs(files, logs, &options, choice.budget())?
-        .with_rules(registry)
+    let analysis = judge
+        .before_diagnosis(loading::load_with_logs(files, logs, &options, choice.budget())?)
         .with_live_configuration(live_configuration, context)
         .assuming(&facts)?;
-    let (_, mut diagnosis) = diagnose_logs(analysis, Some(&pages), &facts);
+    let (_, mut diagnosis) = diagnose_logs(analysis, judge.causes.as_ref(), &facts);
     let count = diagnosis.diagnosis.incidents.len();
     if let Some(number) = arguments.incident.filter(|number| !(1..=count).contains(number)) {
         return Err(Failure::new(format!("there is no incident {number}"))

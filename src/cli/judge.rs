@@ -9,6 +9,7 @@ use patrolint_incidents::causes::pages::CausePages;
 use patrolint_incidents::loading;
 use patrolint_lint::analysis::Analysis;
 use patrolint_lint::pages::registry::Registry;
+use patrolint_lint::settings::Settings;
 
 use crate::cli::Failure;
 use crate::cli::rule_options::{RuleOptions, SelectOptions};
@@ -60,14 +61,26 @@ impl Judge {
 
     /// An input, ready to be judged.
     pub(super) fn analysis(&self, mut snapshot: Snapshot) -> Analysis {
-        let settings = self.found.clone().join(&mut snapshot);
-        if let Some(file) = &self.found.file {
-            let versions = Pinned { patroni: settings.patroni(), postgres: settings.postgres() };
-            snapshot.apply_settings_versions(file, versions, self.given);
-        }
+        let settings = self.join_settings(&mut snapshot);
         loading::analyse_with_causes(snapshot, self.given, self.causes.as_ref())
             .with_rules(Arc::clone(&self.registry))
             .with_settings(settings)
             .accepting(self.accepted.clone())
+    }
+
+    /// The same for an input whose logs are yet to be diagnosed.
+    pub(super) fn before_diagnosis(&self, loaded: Analysis) -> Analysis {
+        let (mut snapshot, criteria) = loaded.into_parts();
+        let settings = self.join_settings(&mut snapshot);
+        criteria.analyse(snapshot).with_rules(Arc::clone(&self.registry)).with_settings(settings)
+    }
+
+    fn join_settings(&self, snapshot: &mut Snapshot) -> Settings {
+        let settings = self.found.clone().join(snapshot);
+        if let Some(file) = &self.found.file {
+            let versions = Pinned { patroni: settings.patroni(), postgres: settings.postgres() };
+            snapshot.apply_settings_versions(file, versions, self.given);
+        }
+        settings
     }
 }

@@ -17,13 +17,13 @@ use crate::cli::Failure;
 const MAX_BYTES: u64 = 16 << 20;
 
 /// Options of the commands that follow `patrolint.yml`.
-#[derive(Clone, Debug, Args)]
+#[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Rules")]
 pub struct SettingsOptions {
     /// Read patrolint's own settings from this file.
     ///
-    /// By default, check, status, report, baseline and lsp use the nearest patrolint.yml or .patrolint.yml in or above
-    /// the directory of the inputs. The other commands read settings only with --settings or --profile.
+    /// By default, check, status, report, baseline, lsp and a live diagnose use the nearest patrolint.yml or .patrolint.yml
+    /// in or above the directory of the inputs. The other commands read settings only with --settings or --profile.
     #[arg(long, value_name = "FILE")]
     settings: Option<String>,
 

@@ -22,7 +22,7 @@ fn the_screen_begins_with_what_is_broken_and_why() {
         ("leader-without-patroni", "CRITICAL Cluster demo", "is not running or hangs"),
         ("etcd-empty", "CRITICAL Cluster demo cannot safely accept writes.", "The DCS is empty"),
         ("connections-used-up", OUTAGE, "57 are in use"),
-        ("password-expired", DEGRADED, "has an expired password"),
+        ("password-expired", OUTAGE, "its password is refused"),
         ("name-not-resolved", DEGRADED, "cannot resolve the primary's host name"),
         ("port-taken", DEGRADED, "another program listens there"),
         ("wal-removed", DEGRADED, "has already removed the WAL file"),
@@ -46,8 +46,15 @@ fn a_host_that_has_lost_the_dcs_is_no_outage_while_clients_write() {
 
 #[test]
 fn a_repaired_cluster_is_ok_above_its_incidents() {
-    let opening = opening("diagnose", "after-a-failover");
-    assert!(opening.starts_with("OK Cluster shop works now.") && opening.contains("Failover db2 → db3"), "{opening}");
+    let screen = screen("diagnose", "after-a-failover");
+    assert!(screen.starts_with("OK  Cluster shop is healthy.") && screen.contains("Failover db2 → db3"), "{screen}");
+    assert!(screen.lines().count() <= 24, "{screen}");
+}
+
+#[test]
+fn a_refused_client_comes_with_what_the_server_has_logged() {
+    let words = Vec::from_iter(screen("status", "password-expired").split_whitespace().map(str::to_owned)).join(" ");
+    assert!(words.contains("has an expired password"), "{words}");
 }
 
 #[test]

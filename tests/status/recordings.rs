@@ -311,7 +311,8 @@ const HARMLESS_CALLS: &str = "\
     pg_stat_file pg_tablespace_location quote_ident regexp_matches regexp_replace replace round row_number \
     split_part string_to_array substr substring sum to_json to_jsonb unnest using v values wanted where \
     array_positions bit bool_or cardinality select bool_and groups least now pg_get_userbyid pg_stat_get_live_tuples \
-    containers found n pg_encoding_to_char position to_regnamespace types";
+    containers found n pg_encoding_to_char position to_regnamespace types \
+    generate_series pg_current_wal_flush_lsn then txid_current_snapshot txid_snapshot_xmax txid_status";
 
 /// The parts of a script that are not known to only read. A read-only transaction still allows `pg_terminate_backend` and the like.
 fn possible_writes(script: &str) -> Vec<String> {

@@ -120,6 +120,7 @@ impl Condition {
         let cause = self.cause_of(headline);
         let mut told = Vec::from_iter([headline].into_iter().chain(cause));
         let count = told.len();
+        told.extend(self.unexplained_error_beside(headline).filter(|_| cause.is_none()));
         for next in denials {
             let adds_nothing = next.has(Trait::Symptom) || next.is_logged;
             let is_told =
@@ -167,6 +168,13 @@ impl Condition {
             own if own.is_empty() || others.is_empty() => one.denies == other.denies,
             own => own.iter().any(|name| others.contains(name)),
         }
+    }
+
+    /// What the leader keeps logging while writes fail. A server tells its log more than it tells a client.
+    fn unexplained_error_beside(&self, failure: &Problem) -> Option<&Problem> {
+        let is_beside = |it: &&Problem| it.is_logged && it.has(Trait::Symptom) && self.share_subject(failure, it);
+        let is_of_writes = failure.denies == Some(HealthQuestion::Writes) && !failure.is_logged;
+        self.problems.iter().rfind(is_beside).filter(|_| is_of_writes)
     }
 
     /// The problem that its page names as its cause, or the cause of that one.

@@ -258,7 +258,8 @@ impl ClusterSnapshot {
     pub(crate) fn client_path(&self) -> impl Iterator<Item = (&str, bool)> {
         self.probes.tools.iter().filter_map(|(file, probe)| {
             let (_, facts) = probe.sections.iter().find(|(kind, _)| CLIENT_PATH.contains(&kind.as_str()))?;
-            let is_compared = facts["error_kind"] != "login" && (self.is_named_by(probe) || self.is_behind(facts));
+            let is_compared = facts["refusal"].is_string()
+                || facts["error_kind"] != "login" && (self.is_named_by(probe) || self.is_behind(facts));
             Some((facts["file"].as_str().unwrap_or(file), is_compared))
         })
     }

@@ -532,6 +532,7 @@ impl Text<'_> {
             .then(|| format!(" The input has {} clusters: {}.", clusters.len(), clusters.join(", "))));
         let found = match diagnosis.incidents.len() {
             0 if !self.report.coverage.is_complete() => "The rest of the input shows no failure.".to_owned(),
+            0 if self.report.present.is_some() => "The logs show no failure.".to_owned(),
             0 => "To check the cluster's current state, run patrolint status.".to_owned(),
             count if self.report.has_failure() => format!("Found {}{}.", counted(count, "incident"), self.window()),
             count => format!("Found {} (only intended leader changes).", counted(count, "incident")),

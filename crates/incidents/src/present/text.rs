@@ -20,6 +20,10 @@ pub(crate) fn document(report: &Report, status: &Status, detail: Detail, lists_i
     if detail == Detail::Brief || !lists_incidents {
         return out;
     }
+    if report.diagnosis.material.timeline.events.is_empty() && logged.is_empty() {
+        out.paragraph(2, 2, "No log was read.");
+        return out;
+    }
     out.gap();
     // During a failure, the past must not push the advice off the screen.
     let has_failure = status.condition.failure().is_some();
@@ -47,7 +51,6 @@ fn history(report: &Report, logged: &[((&Incident, &Explanation), usize)]) -> St
     let failed = report.failed().filter(|it| !repeats_a_finding(*it)).count();
     let downtime = words::total_downtime(&Vec::from_iter(logged.iter().filter_map(|((_, it), _)| it.writes_down)));
     match (failed, downtime) {
-        _ if report.diagnosis.material.timeline.events.is_empty() => "No log was read.".to_owned(),
         (0, _) => "The logs show no failure.".to_owned(),
         (_, None) => format!("The logs show {}.", counted(failed, "incident")),
         (_, Some(total)) => format!("The logs show {}, with {total} of downtime.", counted(failed, "incident")),

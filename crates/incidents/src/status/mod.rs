@@ -55,6 +55,8 @@ pub struct Status {
     has_state: bool,
     /// Whether the input has logs whose history this answer leaves to `diagnose`.
     pub(crate) has_untold_logs: bool,
+    /// Whether a member's host was asked, and could not be read.
+    pub(crate) has_unread_host: bool,
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
@@ -148,6 +150,7 @@ impl Status {
                 let may_hide_leader = dcs.lacks_leader_object() || (dcs.is_list_of_members() && !dcs.settles("leader"));
                 dcs.settles_state() && !may_hide_leader
             }),
+            has_unread_host: cluster.probes.tools_of("unread").any(|it| it["host_of"].is_string()),
             has_untold_logs: report.snapshot.has_logs && !cluster.is_present_observed,
             overview,
             group: cluster.group,

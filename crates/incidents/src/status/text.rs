@@ -222,6 +222,7 @@ fn add_lookup(status: &Status, out: &mut Document<'_>) {
         }
         // The gap names the option that settles it.
         _ if !status.claims.gaps().is_empty() => return,
+        _ if status.has_state && status.has_unread_host => (words::REACH_HOST.to_owned(), Vec::new()),
         _ if status.has_unread_evidence() => (words::READ_YOURSELF.to_owned(), Vec::new()),
         _ => (words::COLLECT.to_owned(), vec![words::COLLECT_COMMAND.to_owned()]),
     };

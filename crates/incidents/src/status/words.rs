@@ -22,6 +22,8 @@ use crate::status::{Outlook, Status};
 
 /// What to do if the input does not show enough.
 pub const COLLECT: &str = "Capture the full state on a member, and use that file as the input:";
+/// The advice if a member's host could not be read.
+pub const REACH_HOST: &str = "Find out why the host below could not be read, and ask again.";
 /// The advice if a part of the input was not understood.
 pub const READ_YOURSELF: &str =
     "Check the input that was not understood yourself. If it shows no problem, leave it out.";
