@@ -8,7 +8,7 @@ use clap::Args;
 use patrolint_answer::verdict::codes::Exit;
 use patrolint_evidence::saved_output;
 use patrolint_formats::input;
-use patrolint_live::capture::{Picture, SavedMembers, bundle};
+use patrolint_live::capture::{Picture, SavedMembers, bundle, sent_binary};
 use patrolint_live::client::deadline::Deadline;
 use patrolint_logs::options::TimeBound;
 
@@ -69,7 +69,7 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let mut online = arguments.online.clone();
     if let Some(limit) = arguments.time_limit {
-        online.deadline = Deadline::after(limit);
+        online.deadline = Deadline::after(limit.saturating_sub(sent_binary::transfer_time().unwrap_or_default()));
     }
     if !arguments.saved_api.is_empty() {
         online.found_members =

@@ -153,7 +153,9 @@ impl Collection<'_> {
             };
             let late = Vec::from_iter(members.iter().filter(is_late).cloned());
             archives.append(&mut self.fetch(visit, &late));
-            for member in members {
+            for mut member in members {
+                // Without the keys, nothing shows that a member has left.
+                member.is_former &= picture.has_keys();
                 let Some(archive) = archives.remove(&key(&member)) else { continue };
                 let logs = archive.and_then(|archive| picture.merge(&member, &archive));
                 hosts.push((member, logs));
@@ -177,7 +179,9 @@ impl Collection<'_> {
         match taken {
             Ok(mut picture) => {
                 if self.period.is_some() {
-                    let history = client::run(self.online.deadline.bound(picture.add_key_history(target)))?;
+                    // The logs matter more, and they are read last.
+                    let deadline = self.online.deadline.earlier_by(Duration::from_millis(700));
+                    let history = client::run(deadline.bound(picture.add_key_history(target)))?;
                     history.flatten().into_iter().for_each(|failure| picture.add_failure(failure));
                 }
                 Ok((picture, None))
@@ -279,13 +283,15 @@ impl Collection<'_> {
         let settings = connection::settings(&files, environment.as_ref())?;
         let path = self.configuration.path().map(str::to_owned);
         let (target, picture) = (self.target.clone(), picture.clone());
+        let mut unread = MemberLogs::new(target.probes.own_member.clone(), &period);
+        unread.sources.missing.push("there was no time left to read the logs".to_owned());
         let collect = move || {
             let installation = Installation::of(path.as_deref(), settings);
             // Masking takes time, too.
             let end = deadline.earlier_by(Duration::from_millis(500));
             picture.masked(local_logs::collect(&installation, &target, &picture, &period, end))
         };
-        Ok(Vec::from_iter(deadline.bound_blocking(collect)))
+        Ok(vec![deadline.bound_blocking(collect).unwrap_or(unread)])
     }
 
     /// Reports a host that gave nothing. Returns the record of its missing logs.

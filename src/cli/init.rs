@@ -133,7 +133,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let trusts_all = trusted.clone().any(|host| host == "all");
     let is_proven = |name: &str| cluster.probes.hosts.contains_key(name) && online.hosts.uses_published_host(name);
     let proven = members.into_iter().filter(|it| has_hosts && !it.is_former && (trusts_all || is_proven(&it.name)));
-    let hosts = proven.filter_map(|it| it.host).chain(trusted.filter(|host| *host != "all").cloned());
+    let is_retired = |host: &String| removed.iter().any(|name| target.saved.hosts.get(name) == Some(host));
+    let kept = trusted.filter(|host| *host != "all" && !is_retired(host));
+    let hosts = proven.filter_map(|it| it.host).chain(kept.cloned());
     options.sql_trust = Vec::from_iter(BTreeSet::from_iter(hosts));
     if let clients @ [_, ..] = online.sql.clients().as_slice() {
         options.client_dsn = OneOrMany::Many(clients.to_vec());

@@ -126,18 +126,28 @@ pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Exit {
 /// The command line with the options that `init` has saved. If those cannot be chosen, the reason comes with it, for the command's output.
 fn parse(given: &[OsString]) -> Result<(CommandLine, RunFiles, Option<Failure>), clap::Error> {
     let mut definition = CommandLine::command();
-    let matches = definition.try_get_matches_from_mut(given)?;
+    let strict = definition.try_get_matches_from_mut(given);
     #[cfg(feature = "online")]
-    let (matches, site_failure) = match precedence::saved_options(&definition, &matches) {
-        Ok(saved) if saved.is_empty() => (matches, None),
+    let saved = match &strict {
+        Ok(matches) => precedence::saved_options(&definition, matches),
+        // An option such as --ssh-timeout can need one that is saved.
+        Err(error) if error.kind() == ErrorKind::MissingRequiredArgument => {
+            let matches = CommandLine::command().ignore_errors(true).try_get_matches_from(given)?;
+            precedence::saved_options(&definition, &matches)
+        }
+        Err(_) => Ok(Vec::new()),
+    };
+    #[cfg(feature = "online")]
+    let (matches, site_failure) = match saved {
+        Ok(saved) if saved.is_empty() => (strict?, None),
         Ok(saved) => {
             let (options, rest) = given.split_at(given.iter().position(|word| word == "--").unwrap_or(given.len()));
             (definition.try_get_matches_from_mut([options, &saved, rest].concat())?, None)
         }
-        Err(failure) => (matches, Some(failure)),
+        Err(failure) => (strict?, Some(failure)),
     };
     #[cfg(not(feature = "online"))]
-    let site_failure = None;
+    let (matches, site_failure) = (strict?, None);
     let arguments = CommandLine::from_arg_matches(&matches).map_err(|error| error.format(&mut definition))?;
     Ok((arguments, RunFiles::of(&definition, &matches), site_failure))
 }

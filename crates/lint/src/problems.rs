@@ -60,8 +60,8 @@ pub fn add_findings(title: &str, findings: &[&VoidedGuarantee], out: &mut Docume
 #[cfg_attr(feature = "schemas", derive(schemars::JsonSchema))]
 #[expect(missing_docs, reason = "a comment would become a part of the published schema")]
 pub struct VoidedDocument<'a> {
-    /// writes, no_data_loss, automatic_failover, candidate, restart, absence, failsafe, copy, shutdown, patroni_start, dcs_restart or
-    /// health.
+    /// writes, no_data_loss, automatic_failover, candidate, restart, absence, failsafe, copy, shutdown, patroni_start, boot,
+    /// dcs_restart or health.
     guarantee: &'static str,
     member: Option<&'a str>,
     code: &'a str,

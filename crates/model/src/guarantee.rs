@@ -28,13 +28,15 @@ pub enum Guarantee {
     Shutdown,
     /// Patroni itself starts again on this member after it was stopped.
     PatroniStart,
+    /// Patroni starts by itself when the host of this member boots.
+    Boot,
     /// The members keep running while a server of the DCS restarts.
     DcsRestart,
 }
 
 impl Guarantee {
     /// Those that a rule page can name under `voids`.
-    pub const DECLARED: [Self; 11] = [
+    pub const DECLARED: [Self; 12] = [
         Self::Writes,
         Self::NoDataLoss,
         Self::AutomaticFailover,
@@ -45,6 +47,7 @@ impl Guarantee {
         Self::Copy,
         Self::Shutdown,
         Self::PatroniStart,
+        Self::Boot,
         Self::DcsRestart,
     ];
 

@@ -129,7 +129,7 @@ impl<'a> Setup<'a> {
         if probes.tools_of("haproxy").next().is_some()
             && probes.tools_of("haproxy_state").all(|it| it["is_from_page"] == true)
         {
-            let fix = "Run init on HAProxy's host, as a user who may use its stats socket.";
+            let fix = "On HAProxy's host, let your login use the stats socket, for example through its group, and run init there.";
             missing.push(("HAProxy's socket was not read.".to_owned(), fix.to_owned()));
         }
         let tried = self.texts("dsn", |facts| facts["user"].as_str().map(str::to_owned));

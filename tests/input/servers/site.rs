@@ -114,6 +114,31 @@ impl Desk {
         desk
     }
 
+    /// As after `init` with ssh. The stand-in for ssh runs the command here, after the lines of `before`, which can read `$host`.
+    fn with_ssh(name: &str, cluster: &Cluster, before: &str) -> Self {
+        let desk = Self::new(name);
+        let temporary = desk.0.join("tmp");
+        fs::create_dir(&temporary).expect("the folder is new");
+        for member in ["db1", "db2"] {
+            let configuration = format!("scope: orders\nname: {member}\netcd3:\n  host: {}\n", cluster.dcs);
+            file(&desk.0, &format!("{member}.yml"), configuration);
+        }
+        let script = format!(
+            "export PATH=/usr/bin:/bin TMPDIR={}\nwhile [ \"$1\" != -- ]; do shift; done\nhost=$2\n{before}\nexec sh -c \"$3\"\n",
+            temporary.display()
+        );
+        let options = [
+            format!("--dcs={}", cluster.url()),
+            "--ssh".to_owned(),
+            format!("--ssh-command=/bin/sh {}", file(&desk.0, "ssh", script)),
+            format!("--remote-command=patrolint capture -c {}/{{member}}.yml", desk.0.display()),
+            "--send-binary".to_owned(),
+        ];
+        let site = json!({"init": options, "members": {"db1": "db1.invalid", "db2": "db2.invalid"}});
+        file(&desk.0, "patrolint/site.yml", json!({"clusters": {"orders": site}}).to_string());
+        desk
+    }
+
     fn command(&self, line: &str) -> std::process::Command {
         let mut command = program(&Vec::from_iter(line.split(' ')));
         command.current_dir(&self.0).env("XDG_CONFIG_HOME", &self.0);
@@ -271,4 +296,41 @@ fn the_commands_of_a_plan_take_the_whole_way_in() {
     let patronictl = format!("patronictl -c {configuration} -d {}/service -k switchover ", orders.url());
     assert!(commands.contains(&"/bin/false jump.invalid sudo systemctl reboot"), "{plan}");
     assert!(commands.iter().any(|command| command.starts_with(&patronictl)), "{commands:?}");
+}
+
+/// How many of the members' hosts an answer has read.
+fn hosts_read(answer: &Value) -> &Value {
+    let mut layers = answer["coverage"]["layers"].as_array().into_iter().flatten();
+    &layers.find(|it| it["layer"] == "host").unwrap_or_else(|| panic!("{answer}"))["checked"]
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_sent_binary_reads_each_host_and_leaves_no_file() {
+    let orders = Cluster::start("orders", "invalid");
+    let desk = Desk::with_ssh("sent", &orders, "");
+    // The raised timeout lifts the deadline. It needs --ssh, which only the saved options have.
+    let run = desk.run("status --no-sql --ssh-timeout 300 --format json");
+    let status: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{}", run.output()));
+    assert_eq!(hosts_read(&status), 2, "{}", run.stderr);
+    assert_eq!(fs::read_dir(desk.0.join("tmp")).expect("it exists").count(), 0);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_host_that_cannot_store_the_binary_does_not_keep_the_rest_from_answering() {
+    let orders = Cluster::start("orders", "invalid");
+    let desk = Desk::with_ssh("not-stored", &orders, "[ $host = db1.invalid ] || TMPDIR=$TMPDIR/absent");
+    let run = desk.run("status --no-sql --ssh-timeout 300 --format json");
+    let status: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|_| panic!("{}", run.output()));
+    assert_eq!((hosts_read(&status), &status["leader"]), (&json!(1), &json!("db1")), "{}", run.stderr);
+    assert!(run.code != 0 && run.stderr.contains("db2 was not collected"), "{}", run.stderr);
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_host_that_hangs_is_a_finding() {
+    let orders = Cluster::start("orders", "invalid");
+    let run = Desk::with_ssh("silent", &orders, "exec sleep 600").run("status --no-sql --ssh-timeout 1").exits(1);
+    assert!(run.stdout.contains("PTL734"), "{}", run.output());
 }

@@ -79,7 +79,9 @@ fn claims(analysis: &Analysis, voided: &VoidedGuarantee) -> Vec<String> {
                     .filter(|text| voided.is_error || !text.contains(&voided.code)),
             ]
         }
-        Guarantee::PatroniStart | Guarantee::Shutdown => vec![plan(Goal::Reboot(member.into_iter().collect()))],
+        Guarantee::PatroniStart | Guarantee::Boot | Guarantee::Shutdown => {
+            vec![plan(Goal::Reboot(member.into_iter().collect()))]
+        }
         Guarantee::DcsRestart => vec![plan(Goal::Dcs)],
         Guarantee::Absence => vec![plan(Goal::Reboot(member.into_iter().collect())), quorum(Some(1))],
         Guarantee::Failsafe => {

@@ -143,7 +143,7 @@ impl Prediction {
             Guarantee::Absence | Guarantee::Failsafe | Guarantee::Shutdown => true,
             Guarantee::Restart => voided.is_error,
             Guarantee::NoDataLoss | Guarantee::Copy | Guarantee::Health => false,
-            Guarantee::PatroniStart | Guarantee::DcsRestart => false,
+            Guarantee::PatroniStart | Guarantee::Boot | Guarantee::DcsRestart => false,
         })
     }
 }
@@ -178,7 +178,7 @@ fn relied_on(world: &World, question: &Question, evaluation: &Evaluation) -> Vec
         Guarantee::Candidate => voided.denies_failover_to(winners),
         Guarantee::Absence => stopped.iter().any(|name| voided.denies(Guarantee::Absence, name)),
         Guarantee::Failsafe => stays && needs_failsafe,
-        Guarantee::Copy | Guarantee::PatroniStart | Guarantee::DcsRestart => false,
+        Guarantee::Copy | Guarantee::PatroniStart | Guarantee::Boot | Guarantee::DcsRestart => false,
         Guarantee::Shutdown => shuts_down && stopped.iter().any(|name| voided.denies(Guarantee::Shutdown, name)),
         Guarantee::Restart => is_restart && stopped.iter().any(|name| voided.denies(Guarantee::Restart, name)),
     };

@@ -201,8 +201,8 @@ impl QuorumReport<'_> {
 
     /// The findings that bear on this report, the gravest first.
     pub fn warnings(&self) -> impl Iterator<Item = &VoidedGuarantee> {
-        const OF_RESTARTS: [Guarantee; 4] =
-            [Guarantee::Shutdown, Guarantee::Restart, Guarantee::PatroniStart, Guarantee::DcsRestart];
+        const OF_RESTARTS: [Guarantee; 5] =
+            [Guarantee::Shutdown, Guarantee::Restart, Guarantee::PatroniStart, Guarantee::Boot, Guarantee::DcsRestart];
         self.situation.world.voided.iter().filter(|voided| !OF_RESTARTS.contains(&voided.guarantee))
     }
 

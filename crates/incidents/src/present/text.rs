@@ -3,6 +3,7 @@
 use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::document::{Document, Role};
 use patrolint_answer::phrase::counted;
+use patrolint_answer::verdict::codes::State;
 
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::report::{Report, repeats_a_finding};
@@ -24,36 +25,40 @@ pub(crate) fn document(report: &Report, status: &Status, detail: Detail, lists_i
         out.paragraph(2, 2, "No log was read.");
         return out;
     }
-    out.gap();
-    // During a failure, the past must not push the advice off the screen.
+    // The past must not push the advice off the screen, so a failure comes only with the last downtime.
     let has_failure = status.condition.failure().is_some();
-    if !has_failure {
-        out.paragraph(2, 2, history(report, &logged));
+    let listed = if status.state() == State::Ok {
+        out.gap();
+        Vec::from_iter(&logged[logged.len().saturating_sub(LISTED_INCIDENTS)..])
+    } else {
+        Vec::from_iter(logged.iter().rfind(|((_, it), _)| has_failure && it.writes_down.is_some() && !it.is_ongoing))
+    };
+    if has_failure && logged.is_empty() && report.unexplained().next().is_none() {
+        return out;
     }
-    let count = if has_failure { 0 } else { LISTED_INCIDENTS };
-    for ((incident, explanation), number) in &logged[logged.len().saturating_sub(count)..] {
+    out.paragraph(2, 2, history(report, status, &logged));
+    for ((incident, explanation), number) in listed {
         let time = incident.time.map(|time| time.civil().strftime("%H:%M:%S  ").to_string()).unwrap_or_default();
         out.line(Role::Field, 2, format!("{number:>2}  {time}"), Some(16), in_one_line(incident, explanation));
     }
-    let errors = report.unexplained().count();
-    let details = match (logged.len(), errors) {
-        (0, 0) => return out,
-        (0, _) => format!("-v lists {} in the logs that nothing explains.", counted(errors, "error")),
-        (1, _) => format!("--incident {} shows the incident in the logs.", logged[0].1),
-        (all, _) => format!("-v shows the {all} incidents in the logs, and --incident N shows one."),
-    };
-    out.paragraph(2, 2, details);
     out
 }
 
-/// The sentence on the past of a cluster that works.
-fn history(report: &Report, logged: &[((&Incident, &Explanation), usize)]) -> String {
-    let failed = report.failed().filter(|it| !repeats_a_finding(*it)).count();
+/// The past in a sentence, and the option that shows more.
+fn history(report: &Report, status: &Status, logged: &[((&Incident, &Explanation), usize)]) -> String {
+    let has_failure = status.condition.failure().is_some() || report.failed().any(|it| !repeats_a_finding(it));
     let downtime = words::total_downtime(&Vec::from_iter(logged.iter().filter_map(|((_, it), _)| it.writes_down)));
-    match (failed, downtime) {
-        (0, _) => "The logs show no failure.".to_owned(),
-        (_, None) => format!("The logs show {}.", counted(failed, "incident")),
-        (_, Some(total)) => format!("The logs show {}, with {total} of downtime.", counted(failed, "incident")),
+    let incidents = counted(logged.len(), "incident");
+    let summary = match downtime {
+        _ if !has_failure => "The logs show no failure.".to_owned(),
+        None => format!("The logs show {incidents}."),
+        Some(total) => format!("The logs show {incidents}, with {total} of downtime."),
+    };
+    match (logged, report.unexplained().count()) {
+        ([], 0) => summary,
+        ([], errors) => format!("-v lists {} in the logs that nothing explains.", counted(errors, "error")),
+        ([(_, number)], _) => format!("{summary} --incident {number} has the details."),
+        _ => format!("{summary} -v has the details."),
     }
 }
 

@@ -84,6 +84,7 @@ fn voids(
                     | Guarantee::Absence
                     | Guarantee::Shutdown
                     | Guarantee::PatroniStart
+                    | Guarantee::Boot
             ) =>
             {
                 vec![None]

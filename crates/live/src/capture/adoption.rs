@@ -61,6 +61,11 @@ impl Picture {
         true
     }
 
+    /// Whether it has the keys of the DCS.
+    pub fn has_keys(&self) -> bool {
+        Knowledge::UnconfirmedKeys <= self.knowledge()
+    }
+
     fn knowledge(&self) -> Knowledge {
         let of_folder = |folder: String| match self.json(&folder, "dcs/keys.json")["is_unconfirmed"].as_bool() {
             Some(false) => Knowledge::Keys,

@@ -88,18 +88,18 @@ impl ClientAddress {
 
     /// The clients' host that has one of this proxy's ports.
     pub(super) fn host_of(&self, proxy: &Proxy) -> Option<&str> {
-        proxy.backends.iter().find_map(|backend| self.host_for(backend))
+        Some(proxy.backends.iter().find_map(|backend| self.entrance_to(backend))?.address.host_and_port()?.0)
     }
 
-    fn host_for(&self, backend: &Backend) -> Option<&str> {
-        let mut addresses = self.servers.iter().filter_map(|server| server.address.host_and_port());
-        addresses.find(|(_, port)| backend.ports.contains(port)).map(|(host, _)| host)
+    /// The clients' address that leads to this backend.
+    fn entrance_to(&self, backend: &Backend) -> Option<&Server> {
+        self.servers.iter().find(|it| it.address.host_and_port().is_some_and(|(_, port)| backend.ports.contains(&port)))
     }
 
     /// Logs in at each server to which the proxies can send these clients. `members` are the addresses in the DCS.
     async fn behind(&self, proxies: &[&Proxy], members: &[Address]) -> Vec<Value> {
         let backends =
-            proxies.iter().flat_map(|proxy| &proxy.backends).filter(|backend| self.host_for(backend).is_some());
+            proxies.iter().flat_map(|proxy| &proxy.backends).filter(|backend| self.entrance_to(backend).is_some());
         let routes = backends.flat_map(|backend| backend.servers.iter().map(move |server| (backend, server)));
         let attempt = async |(backend, server): (&Backend, &haproxy::Server)| {
             let (host, port) = server.host.as_deref().zip(server.port).filter(|_| !server.sends_proxy_header)?;
@@ -108,7 +108,7 @@ impl ClientAddress {
             let is_trusted = member.is_some_and(Address::gets_secrets)
                 || self.trusted_hosts.iter().any(|it| it == "all" && member.is_some() || it.eq_ignore_ascii_case(host));
             let address = if is_trusted { address.named_by_user() } else { address };
-            let client = Self { login: self.login.through(self.host_for(backend)?), ..self.clone() };
+            let client = Self { login: self.login.through(self.entrance_to(backend)?), ..self.clone() };
             let mut facts = client.facts(&Server { address, socket_directory: None }).await;
             // The refusal can be due to a password or a certificate that was withheld.
             if !is_trusted && facts["is_listening"] == true {

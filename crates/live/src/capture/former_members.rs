@@ -40,7 +40,7 @@ pub(super) async fn probes(sql: &SqlTarget, target: &Target, keys: &Keys) -> Vec
     let mut addresses = BTreeMap::new();
     if let (Dcs::Etcd3(settings), Some(revision), false) = (&target.dcs, keys.revision, slots.is_empty()) {
         let prefix = format!("{base}/");
-        let former = etcd_history::former_members(settings, target.limits, &prefix, revision);
+        let former = etcd_history::former_members(settings, target.limits.sharing_deadline(), &prefix, revision);
         for (name, value) in target.limits.deadline.bound(former).await.unwrap_or_default() {
             let key: Value = serde_json::from_slice(&value).unwrap_or_default();
             if let Some(url) = key["conn_url"].as_str().filter(|_| slots.contains(&slot_name_from_member_name(&name))) {

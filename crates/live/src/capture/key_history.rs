@@ -32,7 +32,8 @@ impl Picture {
             let group = manifest["group"].as_u64().and_then(|group| u32::try_from(group).ok());
             let namespace = manifest["namespace"].as_str().unwrap_or(&target.namespace);
             let prefix = ClusterName::new(namespace, scope, group).base();
-            let past = etcd_history::read(settings, target.limits, &format!("{prefix}/"), revision).await;
+            let past =
+                etcd_history::read(settings, target.limits.sharing_deadline(), &format!("{prefix}/"), revision).await;
             let history = KeyHistory {
                 patrolint_key_history: CAPTURE_VERSION,
                 scope: scope.to_owned(),

@@ -319,10 +319,7 @@ struct Readers {
 
 impl Readers {
     fn new(target: &Target) -> Result<Self, OnlineError> {
-        // If the DCS hangs, the members are asked, and that takes time, too.
-        let share =
-            target.limits.deadline.time_left().map_or(Duration::MAX, |left| Duration::from_secs(left.as_secs() / 2));
-        let limits = Limits { dcs: target.limits.dcs.min(share.max(Duration::from_secs(1))), ..target.limits };
+        let limits = target.limits.sharing_deadline();
         // First the list of servers, then their status: together no longer than for the keys.
         let half = Limits { dcs: limits.dcs / 2, ..limits };
         Ok(Self {

@@ -1,6 +1,7 @@
 //! Sends this program to a member's host for one run, so that nothing has to be installed there.
 
 use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 use std::{fs, io};
 
 use object::elf::FileHeader64;
@@ -18,6 +19,7 @@ pub(super) const NOT_STORED: i32 = 125;
 /// content, so nobody can replace it, and the kernel frees it however the run ends. A volume that is nearly full can be the
 /// database's, too, so it is left alone.
 const RECEIVER: &str = r#"size=$1; shift
+export PATROLINT_SENT_AT="$(date +%s.%N)"
 folder=$(mktemp -d) || exit 125
 free=$(df -Pk "$folder" | awk 'END { print $4 }')
 : >"$folder/patrolint" && chmod 700 "$folder/patrolint" && command exec 3<"$folder/patrolint" 4>"$folder/patrolint"
@@ -26,6 +28,12 @@ is_open=$?; rm -rf "$folder"
 [ "$is_open" = 0 ] && timeout 300 cat >&4 && [ "$(wc -c <&3)" -eq "$size" ] || exit 125
 exec 4>&-
 exec /proc/self/fd/3 "$@" </dev/null"#;
+
+/// How long ago [`RECEIVER`] began, if it has started this program. The transfer counts towards the time limit of a visit.
+pub fn transfer_time() -> Option<Duration> {
+    let began = Duration::try_from_secs_f64(std::env::var("PATROLINT_SENT_AT").ok()?.parse().ok()?).ok()?;
+    UNIX_EPOCH.checked_add(began)?.elapsed().ok()
+}
 
 /// This program without its symbols.
 #[derive(Clone, Debug)]

@@ -20,8 +20,8 @@ const AT_ONCE: usize = 8;
 /// In the remote command, this stands for the name of the member.
 pub const MEMBER_PLACEHOLDER: &str = "{member}";
 
-/// What the login, the transfer of the program and that of the capture may take of the time until the deadline.
-const TRANSFER_TIME: Duration = Duration::from_secs(2);
+/// What the login and the transfer of the capture may take of the time until the deadline.
+const TRANSFER_TIME: Duration = Duration::from_millis(1500);
 
 /// How a capture is taken on another host.
 #[derive(Clone, Debug)]

@@ -130,6 +130,14 @@ impl Default for Limits {
 }
 
 impl Limits {
+    /// The same with at most half of the time until the deadline for the DCS. If it hangs, the members are asked, and that takes
+    /// time, too.
+    #[must_use]
+    pub(crate) fn sharing_deadline(self) -> Self {
+        let share = self.deadline.time_left().map_or(Duration::MAX, |left| Duration::from_secs(left.as_secs() / 2));
+        Self { dcs: self.dcs.min(share.max(Duration::from_secs(1))), ..self }
+    }
+
     /// For the answers of all members together: so many times that of one.
     pub(crate) fn all_members(&self) -> Duration {
         const ROUNDS: u32 = 10;

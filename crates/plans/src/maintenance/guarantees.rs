@@ -58,6 +58,9 @@ impl Rehearsal {
         if let Some(voided) = self.denial(Guarantee::PatroniStart, &action.subject).filter(|_| starts_patroni) {
             return Err(obstacle(FindingHarm::NoRestart(action.subject.clone()), voided));
         }
+        if let Some(voided) = self.denial(Guarantee::Boot, &action.subject).filter(|_| action.verb == Verb::Reboot) {
+            return Err(obstacle(FindingHarm::NoRestart(action.subject.clone()), voided));
+        }
         if let Some(voided) = self.denial(Guarantee::DcsRestart, "").filter(|_| action.verb == Verb::RestartDcs) {
             return Err(obstacle(FindingHarm::RestartsPatroni, voided));
         }

@@ -97,9 +97,12 @@ impl Parameters {
 }
 
 impl Login {
-    /// The login of a client that reaches a server through a proxy at this host. It expects that name in the certificate.
-    pub fn through(&self, host: &str) -> Self {
-        Self { ssl: Ssl { server_name: Some(host.to_owned()), ..self.ssl.clone() }, ..self.clone() }
+    /// The login of a client that reaches a server through this proxy. It expects the proxy's name in the certificate, and sends
+    /// the password that it has for the proxy.
+    pub fn through(&self, proxy: &Server) -> Self {
+        let server_name = proxy.address.host_and_port().map(|(host, _)| host.to_owned());
+        let password = self.password.as_ref().or(self.entry(proxy, &self.database).map(|entry| &entry.password));
+        Self { ssl: Ssl { server_name, ..self.ssl.clone() }, password: password.cloned(), ..self.clone() }
     }
 
     /// Whether it has `sslmode=verify-full`.
@@ -143,6 +146,21 @@ impl Login {
 mod tests {
     use super::*;
     use crate::client::address::Voucher;
+
+    #[test]
+    fn the_password_for_a_proxy_goes_only_to_trusted_servers_behind_it() {
+        let mut login = Login::of(&Parameters::default()).expect("the defaults are sound");
+        login.password_file = PasswordFile::parse("proxy:5000:*:postgres:secret\n");
+        let server = |address| Server { address, socket_directory: None };
+        let login = login.through(&server(Address::configured("postgres://proxy:5000")));
+        let sent = |address| {
+            let (address, password) = login.credentials(&server(address), "postgres");
+            address.secret(password.expect("the line fits")).map(str::to_owned)
+        };
+        let behind = Address::reported("postgres://pg2:5432", Voucher::default(), &[]);
+        assert_eq!(sent(behind.named_by_user()).as_deref(), Some("secret"));
+        assert_eq!(sent(behind), None);
+    }
 
     #[test]
     fn only_a_line_that_names_the_host_makes_it_trusted() {
