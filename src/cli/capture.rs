@@ -18,6 +18,9 @@ use crate::cli::seconds::seconds;
 use crate::cli::ticket_options::Access;
 use crate::cli::{Failure, files};
 
+/// With less time, healthy servers would seem silent. After a slow transfer, it is better to be too late.
+const SHORTEST_READING: Duration = Duration::from_secs(4);
+
 #[derive(Debug, Args)]
 pub struct Arguments {
     /// The file to write; - is standard output
@@ -69,7 +72,8 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     }
     let mut online = arguments.online.clone();
     if let Some(limit) = arguments.time_limit {
-        online.deadline = Deadline::after(limit.saturating_sub(sent_binary::transfer_time().unwrap_or_default()));
+        let left = limit.saturating_sub(sent_binary::transfer_time().unwrap_or_default());
+        online.deadline = Deadline::after(left.max(SHORTEST_READING.min(limit)));
     }
     if !arguments.saved_api.is_empty() {
         online.found_members =

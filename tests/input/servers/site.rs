@@ -120,8 +120,11 @@ impl Desk {
         let temporary = desk.0.join("tmp");
         fs::create_dir(&temporary).expect("the folder is new");
         for member in ["db1", "db2"] {
-            let configuration = format!("scope: orders\nname: {member}\netcd3:\n  host: {}\n", cluster.dcs);
-            file(&desk.0, &format!("{member}.yml"), configuration);
+            file(&desk.0, &format!("{member}/PG_VERSION"), "15\n");
+            let postgresql = json!({"data_dir": desk.0.join(member), "connect_address": "127.0.0.1:5432"});
+            let configuration =
+                json!({"scope": "orders", "name": member, "etcd3": {"host": cluster.dcs}, "postgresql": postgresql});
+            file(&desk.0, &format!("{member}.yml"), configuration.to_string());
         }
         let script = format!(
             "export PATH=/usr/bin:/bin TMPDIR={}\nwhile [ \"$1\" != -- ]; do shift; done\nhost=$2\n{before}\nexec sh -c \"$3\"\n",
@@ -301,7 +304,7 @@ fn the_commands_of_a_plan_take_the_whole_way_in() {
 /// How many of the members' hosts an answer has read.
 fn hosts_read(answer: &Value) -> &Value {
     let mut layers = answer["coverage"]["layers"].as_array().into_iter().flatten();
-    &layers.find(|it| it["layer"] == "host").unwrap_or_else(|| panic!("{answer}"))["checked"]
+    &layers.find(|it| it["layer"] == "hosts").unwrap_or_else(|| panic!("{answer}"))["checked"]
 }
 
 #[cfg(target_os = "linux")]

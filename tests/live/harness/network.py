@@ -15,7 +15,8 @@ class Network:
         mark = random.randrange(1 << 15)
         self.name, self.prefix = f'ptl{mark:04x}', prefix or f'10.{64 + (mark >> 8)}.{mark & 0xff}'
         self.address, self.numbers, self.servers = f'{self.prefix}.254', itertools.count(1), servers
-        run('ip', 'link', 'add', self.name, 'type', 'bridge')
+        # Without a hardware address of its own, the bridge takes that of a port, and changes it when a host is added.
+        run('ip', 'link', 'add', self.name, 'address', '02:00:00:00:00:fe', 'type', 'bridge')
         servers.ends.callback(run, 'ip', 'link', 'delete', self.name)
         run('ip', 'address', 'add', f'{self.address}/24', 'dev', self.name)
         run('ip', 'link', 'set', self.name, 'up')

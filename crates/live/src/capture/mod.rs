@@ -320,8 +320,8 @@ struct Readers {
 impl Readers {
     fn new(target: &Target) -> Result<Self, OnlineError> {
         let limits = target.limits.sharing_deadline();
-        // First the list of servers, then their status: together no longer than for the keys.
-        let half = Limits { dcs: limits.dcs / 2, ..limits };
+        // First the list of servers, then their status. Nothing waits for them, so they have all the time until the deadline.
+        let half = Limits { dcs: limits.dcs.min(target.limits.dcs / 2), ..limits };
         Ok(Self {
             keys: reader(target, limits)?,
             servers: reader(target, half)?,

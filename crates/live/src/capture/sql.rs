@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join;
 use futures_util::{StreamExt as _, stream};
 use serde_json::{Map, Value, json};
-use tokio::time::{Instant, sleep_until, timeout};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use patrolint_model::postgresql::queries;
 use patrolint_model::postgresql::queries::Query;
@@ -245,15 +245,22 @@ impl SqlTarget {
         permitted.retain(|query| leads || !query.is_per_database());
         let started = Instant::now();
         add_answers(probe, self.ask(session, permitted.iter()).await);
-        self.read_other_databases(route, &permitted, probe).await;
-        if let Some(interval) = self.interval {
-            sleep_until(started + self.limit.deadline.cap(interval)).await;
-            add_answers(probe, self.ask(session, permitted.iter().filter(|query| query.is_repeated())).await);
-        }
-        if let Some(patience) = self.patience {
-            let (members, deadline) = (peers.names, self.limit.deadline);
-            Watch { database: session, queries: &permitted, members, started, patience, deadline }.add_to(probe).await;
-        }
+        let (names, queries) =
+            (self.other_databases(probe), Vec::from_iter(permitted.iter().filter(|it| it.is_per_database())));
+        let watch = async {
+            if let Some(interval) = self.interval {
+                sleep_until(started + self.limit.deadline.cap(interval)).await;
+                add_answers(probe, self.ask(session, permitted.iter().filter(|query| query.is_repeated())).await);
+            }
+            if let Some(patience) = self.patience {
+                let (members, deadline) = (peers.names, self.limit.deadline);
+                Watch { database: session, queries: &permitted, members, started, patience, deadline }
+                    .add_to(probe)
+                    .await;
+            }
+        };
+        let (visits, ()) = join(self.visit_databases(route, &names, &queries), watch).await;
+        self.add_visits(probe, &names, &queries, visits);
         Ok(())
     }
 
@@ -273,16 +280,34 @@ impl SqlTarget {
         sections.into_iter().zip(session.answers(&texts).await).collect()
     }
 
-    /// Logs in to each database, also on a standby, and asks there what is asked in each.
-    async fn read_other_databases(&self, route: Route<'_>, permitted: &[Query], probe: &mut Probe) {
-        let queries: Vec<&Query> = permitted.iter().filter(|query| query.is_per_database()).collect();
+    /// The databases besides that of the first session.
+    fn other_databases(&self, probe: &Probe) -> Vec<String> {
         let lists = [probe.field("server", "databases"), probe.field("upgrade", "templates")];
         let listed = lists.into_iter().filter_map(Value::as_array).flatten().filter_map(Value::as_str);
-        let names = Vec::from_iter(listed.filter(|name| *name != self.reader.database).map(str::to_owned));
-        let (mut opened, mut failed, mut done) = (vec![self.reader.database.clone()], Vec::new(), 0);
-        let visits = stream::iter(&names).map(async |name| (name, self.visit_database(route, name, &queries).await));
-        let all = visits.buffered(DATABASES_AT_ONCE).for_each(|(name, visit)| {
-            done += 1;
+        listed.filter(|name| *name != self.reader.database).map(str::to_owned).collect()
+    }
+
+    /// Logs in to each database, also on a standby, and asks there what is asked in each. The last ones can be left out for lack of time.
+    async fn visit_databases(
+        &self,
+        route: Route<'_>,
+        names: &[String],
+        queries: &[&Query],
+    ) -> Vec<Result<Answers, SqlError>> {
+        let visits = stream::iter(names).map(async |name| self.visit_database(route, name, queries).await);
+        visits.buffered(DATABASES_AT_ONCE).take_until(sleep(self.limit.now())).collect().await
+    }
+
+    fn add_visits(
+        &self,
+        probe: &mut Probe,
+        names: &[String],
+        queries: &[&Query],
+        visits: Vec<Result<Answers, SqlError>>,
+    ) {
+        let (mut opened, mut failed, unread) =
+            (vec![self.reader.database.clone()], Vec::new(), names.len() - visits.len());
+        for (name, visit) in names.iter().zip(visits) {
             match visit {
                 Ok(answers) => {
                     opened.push(name.clone());
@@ -295,15 +320,9 @@ impl SqlTarget {
                 }
                 Err(error) => queries.iter().for_each(|it| probe.add_error(it.section, error.to_string())),
             }
-            std::future::ready(())
-        });
-        // What has arrived by then is kept, and the rest is counted. The watch needs time, too.
-        let _ = timeout(self.limit.deadline.earlier_by(Duration::from_secs(2)).cap(self.limit.each), all).await;
-        for query in queries.iter().filter(|_| done < names.len()) {
-            probe.add_error(
-                query.section,
-                format!("{} of the databases were not read; raise --sql-timeout", names.len() - done),
-            );
+        }
+        for query in queries.iter().filter(|_| 0 < unread) {
+            probe.add_error(query.section, format!("{unread} of the databases were not read; raise --sql-timeout"));
         }
         probe.add("database_logins", json!({"opened": opened, "failed": failed}));
     }

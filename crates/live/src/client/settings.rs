@@ -134,8 +134,10 @@ impl Limits {
     /// time, too.
     #[must_use]
     pub(crate) fn sharing_deadline(self) -> Self {
+        /// A healthy server on a busy host can take a second for each of the two attempts.
+        const SHORTEST: Duration = Duration::from_secs(2);
         let share = self.deadline.time_left().map_or(Duration::MAX, |left| Duration::from_secs(left.as_secs() / 2));
-        Self { dcs: self.dcs.min(share.max(Duration::from_secs(1))), ..self }
+        Self { dcs: self.dcs.min(share.max(SHORTEST)), ..self }
     }
 
     /// For the answers of all members together: so many times that of one.
