@@ -29,6 +29,11 @@ impl Probes {
         Truth::of(first["last_commit"].as_u64() < last["last_commit"].as_u64(), is_long_watch(first, last))
     }
 
+    /// When the watch of this member's writes began, in seconds since 1970.
+    pub fn writes_watched_since(&self, member: &str) -> Option<f64> {
+        self.write_samples(member)?.0["at"].as_f64()
+    }
+
     /// The sessions on this member that cannot get their writes done.
     pub fn stuck_writes(&self, member: &str) -> Option<StuckWrites> {
         let (first, last) = self.write_samples(member)?;

@@ -247,8 +247,10 @@ fn keep_conclusions(
     voided: &[VoidedGuarantee],
     open_end: Option<Unknown>,
 ) {
-    cluster.logged =
-        report.explained().filter_map(|(incident, it)| present::logged_problem(cluster, incident, it)).collect();
+    cluster.logged = report
+        .explained()
+        .filter_map(|(incident, it)| present::logged_problem(cluster, &report.diagnosis, incident, it))
+        .collect();
     cluster.ongoing_incidents = present::beside_state(&cluster.logged, voided);
     let latest_first = || report.explanations.iter().rev();
     cluster.gaps.extend(latest_first().find_map(Explanation::start_doubt));

@@ -56,8 +56,7 @@ pub(crate) fn end_incidents(
     let longest_loop = (config.loop_wait_seconds + config.retry_timeout_seconds) as f64;
     let now = diagnosis.material.timeline.time_of_reading(taken_at);
     for (incident, explanation) in diagnosis.incidents.iter().zip(explanations) {
-        let times = explanation.chain.iter().flat_map(|link| link.until.or(link.time));
-        let last_seen = times.chain(incident.until).chain(incident.time).map(Stamp::seconds).reduce(f64::max);
+        let last_seen = last_logged(incident, explanation).map(Stamp::seconds);
         if last_seen.is_some_and(|it| has_ended(&condition, cluster, incident, explanation, now - it <= longest_loop)) {
             (explanation.is_ongoing, explanation.is_unconfirmed, explanation.is_promoting) = (false, false, false);
             explanation.has_leader_again |= incident.is_open_race();
@@ -79,6 +78,22 @@ pub(crate) fn confirm_incidents(incidents: &[Incident], explanations: &mut [Expl
         {
             (explanation.is_ongoing, explanation.is_unconfirmed) = (true, false);
         }
+    }
+}
+
+/// The time of the last line that belongs to an incident.
+fn last_logged(incident: &Incident, explanation: &Explanation) -> Option<Stamp> {
+    let times = explanation.chain.iter().flat_map(|link| link.until.or(link.time));
+    times.chain(incident.until).chain(incident.time).max_by_key(|it| it.micros())
+}
+
+/// Whether a line was logged after this moment of the reading. Without a zone, it can be compared only with the end of the logs.
+fn is_logged_since(line: Stamp, since: f64, diagnosis: &Diagnosis) -> bool {
+    /// The usual time from the start of a watch until the logs are read.
+    const WATCH_SECONDS: f64 = 2.0;
+    match line.offset_seconds() {
+        Some(_) => since <= line.seconds(),
+        None => diagnosis.material.timeline.time_of_reading(since) - WATCH_SECONDS <= line.seconds(),
     }
 }
 
@@ -132,6 +147,7 @@ fn question_of(action: Action) -> HealthQuestion {
 /// An incident in the logs that goes on. The rules report what the state alone shows.
 pub(crate) fn logged_problem(
     cluster: &ClusterSnapshot,
+    diagnosis: &Diagnosis,
     incident: &Incident,
     explanation: &Explanation,
 ) -> Option<Problem> {
@@ -139,13 +155,18 @@ pub(crate) fn logged_problem(
     if !is_logged || !explanation.is_ongoing {
         return None;
     }
-    let (root, fix, is_harming) = (explanation.chain.first(), explanation.fixes.first(), explanation.is_harming());
+    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
+    let idle_leader = cluster.leader().filter(|leader| is_series && cluster.probes.has_commits(leader) == Truth::No);
+    // A client that writes rarely shows no commit in a short watch either. So its error has to come again during that watch.
+    let has_failed_in_watch = idle_leader
+        .and_then(|leader| cluster.probes.writes_watched_since(leader))
+        .map(|since| last_logged(incident, explanation).is_some_and(|it| is_logged_since(it, since, diagnosis)));
+    let is_harming = explanation.is_harming() && has_failed_in_watch != Some(false);
+    let (root, fix) = (explanation.chain.first(), explanation.fixes.first());
     let member = root.and_then(|link| link.member.clone());
     let guarantee = if incident.action == Action::Write { Guarantee::Writes } else { Guarantee::Health };
     let message = root.map_or_else(|| subject(incident, explanation), |link| link.message.clone());
     let mut command_lines = Vec::from_iter(fix.and_then(|fix| fix.run.clone()));
-    let is_series = explanation.chain.iter().any(|link| link.is_error_series);
-    let has_no_commits = cluster.leader().is_some_and(|leader| cluster.probes.has_commits(leader) == Truth::No);
     command_lines.iter_mut().for_each(|line| line.keep_members(|name| cluster.has_member(name)));
     Some(Problem {
         command_lines,
@@ -157,7 +178,7 @@ pub(crate) fn logged_problem(
         subject: explanation.chain.iter().filter_map(|link| link.member.clone()).collect(),
         voids: Vec::from_iter(is_harming.then(|| (guarantee, member.clone()))),
         member,
-        denies: if is_series && has_no_commits {
+        denies: if has_failed_in_watch == Some(true) {
             Some(HealthQuestion::Writes)
         } else {
             is_harming.then(|| question_of(incident.action))
