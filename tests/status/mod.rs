@@ -5,3 +5,4 @@ pub mod green;
 pub mod present;
 pub mod recordings;
 pub mod states;
+pub mod writes;

@@ -251,6 +251,9 @@ fn keep_conclusions(
         .explained()
         .filter_map(|(incident, it)| present::logged_problem(cluster, &report.diagnosis, incident, it))
         .collect();
+    if !cluster.logged.iter().any(|it| it.is_error) {
+        cluster.logged.extend(present::lasting_client_error(cluster, &report.diagnosis));
+    }
     cluster.ongoing_incidents = present::beside_state(&cluster.logged, voided);
     let latest_first = || report.explanations.iter().rev();
     cluster.gaps.extend(latest_first().find_map(Explanation::start_doubt));

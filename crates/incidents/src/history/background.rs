@@ -152,6 +152,25 @@ pub(super) fn new_errors(events: &[LogEvent], history: &History) -> Vec<ErrorSer
     all
 }
 
+/// Whether PostgreSQL has refused a login or a write.
+fn is_refusal(event: &LogEvent) -> bool {
+    is_refused_login(event) || event.is("postgres.read_only")
+}
+
+/// Whether PostgreSQL has refused a login.
+pub(crate) fn is_refused_login(event: &LogEvent) -> bool {
+    event.level == Some(LogLevel::Fatal) && event.field("user").is_some()
+}
+
+fn is_dense(run: &LogEvent) -> bool {
+    MIN_REPETITIONS <= run.count && run.interval() < RIGHT_AFTER
+}
+
+/// Whether this is a dense run of errors that clients get from PostgreSQL, new or not.
+pub(crate) fn is_run_of_client_errors(run: &LogEvent) -> bool {
+    run.program == Some(Program::Postgres) && (is_refusal(run) || is_failed_statement(run)) && is_dense(run)
+}
+
 /// The first flood of refused logins, writes or statements that a log does not show to be usual.
 ///
 /// Refused logins and writes are never usual while they last. Failed statements are if they go on through a long log.
@@ -160,10 +179,8 @@ pub(super) fn doubtful_flood<'e>(events: &'e [LogEvent], history: &History) -> O
     events.iter().filter(|event| event.program == Some(Program::Postgres)).find(|event| {
         let Some((first, last)) = event.span() else { return false };
         let start = *starts.entry(event.writer()).or_insert(first);
-        if event.level == Some(LogLevel::Fatal) && event.field("user").is_some() || event.is("postgres.read_only") {
-            return MIN_REPETITIONS <= event.count
-                && event.interval() < RIGHT_AFTER
-                && history.end - last <= STREAM_RETRY;
+        if is_refusal(event) {
+            return is_dense(event) && history.end - last <= STREAM_RETRY;
         }
         let is_early = first - start < 3 * SERIES_PAUSE.max(history.timing.loop_wait());
         is_failed_statement(event) && is_flood(event.count, last - first) && is_early && last - start < NEW_FAILURE / 2

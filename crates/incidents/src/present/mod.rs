@@ -9,6 +9,7 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_evidence::world::World;
 use patrolint_formats::log::Stamp;
+use patrolint_logs::timeline::LogEvent;
 use patrolint_model::condition::HealthQuestion;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::{Problem, VoidedGuarantee};
@@ -19,8 +20,11 @@ use patrolint_model::truth::Truth;
 use crate::diagnosis::chain::Explanation;
 use crate::diagnosis::words::subject;
 use crate::diagnosis::{Action, Diagnosis, Incident};
+use crate::history::background::{is_refused_login, is_run_of_client_errors};
 use crate::present::state::failed_action;
 
+/// What stands in for the code of a problem that no page describes.
+const IN_THE_LOGS: &str = "in the logs";
 /// A capture reads the logs after the state, and waits this long for them over ssh.
 const COLLECTION_SECONDS: f64 = 180.0;
 /// No time zone is further ahead of UTC.
@@ -170,7 +174,7 @@ pub(crate) fn logged_problem(
     command_lines.iter_mut().for_each(|line| line.keep_members(|name| cluster.has_member(name)));
     Some(Problem {
         command_lines,
-        code: root.map_or("in the logs", |link| &link.code).to_owned(),
+        code: root.map_or(IN_THE_LOGS, |link| &link.code).to_owned(),
         slug: root.map(|link| link.slug.clone()).unwrap_or_default(),
         severity: if is_harming { Severity::Error } else { Severity::Warning },
         message: message.trim_end_matches('.').to_owned(),
@@ -187,6 +191,32 @@ pub(crate) fn logged_problem(
         is_transient: true,
         is_logged: true,
         traits: Vec::from_iter((!explanation.has_root_cause()).then_some(Trait::Symptom)),
+        ..Problem::default()
+    })
+}
+
+/// An error that clients got again while no transaction committed. The logs need not show its beginning, as after a long outage.
+pub(crate) fn lasting_client_error(cluster: &ClusterSnapshot, diagnosis: &Diagnosis) -> Option<Problem> {
+    let leader = cluster.leader().filter(|leader| cluster.probes.has_commits(leader) == Truth::No)?;
+    let since = cluster.probes.writes_watched_since(leader)?;
+    // The clients' own login shows that refused logins are somebody else's.
+    let is_of_others = |run: &LogEvent| cluster.takes_client_writes && is_refused_login(run);
+    let is_current = |run: &LogEvent| run.until.is_some_and(|last| is_logged_since(last, since, diagnosis));
+    let mut runs = diagnosis.material.timeline.events.iter().filter(|run| is_run_of_client_errors(run));
+    let run = runs.rfind(|run| is_current(run) && !is_of_others(run))?;
+    let member = run.writer().unwrap_or(leader);
+    Some(Problem {
+        code: IN_THE_LOGS.to_owned(),
+        severity: Severity::Warning,
+        message: format!("no transaction commits on {leader}, and {member} keeps logging an error: {}", run.text),
+        help: Some(format!(
+            "ask the owner of the application whether it can write, and read PostgreSQL's log on {member}"
+        )),
+        subject: vec![member.to_owned()],
+        member: Some(member.to_owned()),
+        denies: Some(HealthQuestion::Writes),
+        is_transient: true,
+        is_logged: true,
         ..Problem::default()
     })
 }
