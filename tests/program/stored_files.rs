@@ -15,7 +15,7 @@ const FULL_CAPTURE: &str = "../c272fe6/capture.tar.zst";
 const SSH_CAPTURE: &str = "../29c62585/capture.tar.zst";
 const THOROUGH_CAPTURE: &str = "../1fb70d7e/capture.tar.zst";
 
-/// The file that `init` was given in 1fb70d7e. It is absent, so a run that uses it ends before any connection.
+/// The file that `init` was given in the recordings. It is absent, so a run that uses it ends before any connection.
 const CONFIGURATION_OF_INIT: &str = "/var/lib/postgresql/demo.yml";
 
 /// Runs a command in the folder of the released files.
@@ -76,8 +76,8 @@ fn assert_opens(path: &Path) {
             let suppressed = field(&["check", "patroni.yml"], "/suppressed");
             suppressed.as_array().expect("a list").iter().any(|it| it["by"] == "settings")
         }
-        "site.yml" if folder.ends_with("1fb70d7e/patrolint") => !cfg!(feature = "online") || uses_init_key(folder),
-        "site.yml" => !cfg!(feature = "online") || opens_site(folder),
+        "site.yml" if folder.ends_with("29c62585/patrolint") => !cfg!(feature = "online") || opens_site(folder),
+        "site.yml" => !cfg!(feature = "online") || uses_init_key(folder),
         _ => panic!("no test opens {}", path.display()),
     };
     assert!(opens, "{} does not open", path.display());
