@@ -23,6 +23,9 @@ fn the_screen_begins_with_what_is_broken_and_why() {
         ("etcd-empty", "CRITICAL Cluster demo cannot safely accept writes.", "The DCS is empty"),
         ("connections-used-up", OUTAGE, "57 are in use"),
         ("password-expired", OUTAGE, "its password is refused"),
+        ("leader-in-maint", OUTAGE, "primary/db2 is in MAINT"),
+        ("standby-cluster-pasted", OUTAGE, "until this standby cluster is promoted"),
+        ("member-without-dcs", "WARNING Cluster shop is degraded.", "although Patroni runs there"),
         ("name-not-resolved", DEGRADED, "cannot resolve the primary's host name"),
         ("port-taken", DEGRADED, "another program listens there"),
         ("wal-removed", DEGRADED, "has already removed the WAL file"),
@@ -73,4 +76,11 @@ fn a_report_on_a_dead_leader_begins_with_its_host_and_blames_no_address() {
     let first_action = report.split_once("What to do ").expect("there is an action").1;
     assert!(first_action.starts_with("Find out whether the host of pg2 runs"), "{first_action}");
     assert!(!report.contains("PTD238"), "{report}");
+}
+
+#[test]
+fn a_failure_comes_with_the_last_edit_of_the_configuration() {
+    let words =
+        Vec::from_iter(screen("status", "standby-cluster-pasted").split_whitespace().map(str::to_owned)).join(" ");
+    assert!(words.contains("Changed The last edit, at an unknown time, set standby_cluster.host"), "{words}");
 }

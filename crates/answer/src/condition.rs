@@ -7,8 +7,10 @@ use strum::VariantArray;
 use patrolint_evidence::member_record::MemberRecord;
 use patrolint_evidence::snapshot::ClusterSnapshot;
 use patrolint_evidence::world::World;
+use patrolint_model::claim::Claim;
 use patrolint_model::cluster::slot_name_from_member_name;
 use patrolint_model::condition::HealthQuestion;
+use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::traits::Trait;
@@ -188,6 +190,13 @@ impl Condition {
         self.declared_cause(problem).is_some_and(covers)
     }
 
+    /// What would keep clients from a member after its promotion does so now if that member leads.
+    fn keeps_clients_from_leader(&self, problem: &Problem) -> bool {
+        problem.against.contains(&Claim::Clients)
+            && self.leader.is_some()
+            && problem.voids.contains(&(Guarantee::Candidate, self.leader.clone()))
+    }
+
     /// A fact about the same subject that says why. One of the present comes before one in the logs.
     fn cause_of(&self, effect: &Problem) -> Option<&Problem> {
         let explains = |problem: &&Problem| {
@@ -196,7 +205,8 @@ impl Condition {
                 || problem.is_error && problem.keeps_member_down();
             let is_upstream = effect.stops_writes() && !problem.is_logged && is_failure(problem);
             let is_related = self.share_subject(effect, problem) || is_upstream && problem.denies < effect.denies;
-            is_fault && is_related && !problem.has(Trait::Symptom) && problem.code != effect.code
+            let is_in_the_way = effect.against.contains(&Claim::Clients) && self.keeps_clients_from_leader(problem);
+            (is_fault && is_related || is_in_the_way) && !problem.has(Trait::Symptom) && problem.code != effect.code
         };
         let searched = || self.problems.iter().filter(explains).min_by_key(|it| it.is_logged);
         self.declared_cause(effect).or_else(|| effect.has(Trait::Symptom).then(searched)?)

@@ -1,11 +1,15 @@
 //! What pasting does to a text: marks of quoting, HTML, lines drawn in Unicode, colours of a terminal.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 /// The text without traces of pasting, line by line as long as it was, in bytes: what a line loses is made up for by blanks, a mark
 /// of quoting in its place, anything else at the end of the line.
 pub fn clean(text: &str) -> Cow<'_, str> {
-    let has_traces = text.contains(['&', '<', '>', '\u{1b}', '\u{8}']) || !text.is_ascii() || has_jira_markup(text);
+    let has_traces = text.contains(['&', '<', '>', '\u{1b}', '\u{8}'])
+        || !text.is_ascii()
+        || has_jira_markup(text)
+        || text.contains("\"+-");
     if !has_traces {
         return Cow::Borrowed(text);
     }
@@ -13,9 +17,9 @@ pub fn clean(text: &str) -> Cow<'_, str> {
     for line in text.split_inclusive('\n') {
         let bare = line.trim_end_matches(['\n', '\r']);
         let start = cleaned.len();
-        let quoted = quoting(bare);
-        cleaned.extend(std::iter::repeat_n(' ', quoted));
-        clean_line(&bare[quoted..], &mut cleaned);
+        let content = table_line_in_quotes(bare).unwrap_or(quoting(bare)..bare.len());
+        cleaned.extend(std::iter::repeat_n(' ', content.start));
+        clean_line(&bare[content], &mut cleaned);
         cleaned.extend(std::iter::repeat_n(' ', (start + bare.len()).saturating_sub(cleaned.len())));
         cleaned.push_str(&line[bare.len()..]);
     }
@@ -43,6 +47,14 @@ pub fn plain_line(line: &str) -> Cow<'_, str> {
         Some(text) => text.trim_matches('`').to_owned(),
         None => cleaned.trim_end().trim_start_matches('`').trim_end_matches("```").to_owned(),
     })
+}
+
+/// Where the line of a table is, if it is a string in a list, as Ansible prints the output of a command.
+fn table_line_in_quotes(line: &str) -> Option<Range<usize>> {
+    const BORDERS: [char; 2] = ['+', '|'];
+    let (start, string) = (line.len() - line.trim_start().len() + 1, line.trim().trim_end_matches(','));
+    let inner = string.strip_prefix('"')?.strip_suffix('"')?;
+    (inner.starts_with(BORDERS) && inner.ends_with(BORDERS)).then_some(start..start + inner.len())
 }
 
 /// How Jira's blocks begin and end.

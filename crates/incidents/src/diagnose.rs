@@ -137,12 +137,20 @@ fn diagnose_one(
     });
     let is_observed =
         !ticket.has_prose && present::end_incidents(snapshot, criteria.given, &diagnosis, &mut explanations, &problems);
+    present::end_by_later_table(snapshot, &diagnosis, &mut explanations, &problems);
     if snapshot.clusters.iter().any(ClusterSnapshot::has_own_state) {
         present::confirm_incidents(&diagnosis.incidents, &mut explanations, &problems);
     }
     let mut passing = Vec::new();
     if let Some(failures) = diagnosis.failures_of_state(&explanations, snapshot, &problems) {
-        left_out.extend(diagnosis.add_states(&failures.0, &explanations, snapshot, criteria.given, is_observed));
+        left_out.extend(diagnosis.add_states(
+            &failures.0,
+            &problems,
+            &explanations,
+            snapshot,
+            criteria.given,
+            is_observed,
+        ));
         passing = failures.1;
     }
     refusal::explain(&mut diagnosis, &mut explanations, &refused, snapshot, criteria.given);

@@ -75,8 +75,9 @@ impl<K: Ord> Aliases<K> {
 /// Sets the member of each run, and the host of a stream whose heading names one.
 pub(crate) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[String], known: &KnownMembers) {
     let members = Members::of(runs, streams, known);
-    for stream in streams.iter_mut().filter(|stream| stream.host.is_none()) {
-        stream.host = stream.heading.as_deref().and_then(host_in_command).map(Host::named);
+    let prompted = Vec::from_iter((0..streams.len()).filter(|index| streams[*index].host.is_none()));
+    for index in &prompted {
+        streams[*index].host = streams[*index].heading.as_deref().and_then(host_in_command).map(Host::named);
     }
     if members.names.is_empty() {
         let common = common_folder(streams.iter().map(|stream| files[stream.file].as_str()));
@@ -86,6 +87,9 @@ pub(crate) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[Strin
         }
     }
     let writers = writers(streams, files, &members);
+    if !known.names.is_empty() {
+        forget_workstation(streams, Vec::from_iter(prompted.into_iter().filter(|index| writers[*index].is_none())));
+    }
     let by_place: Vec<Option<SmolStr>> = streams
         .iter()
         .zip(&writers)
@@ -107,6 +111,15 @@ pub(crate) fn attribute(runs: &mut [Run], streams: &mut [Stream], files: &[Strin
         if run.program().is_none() && (is_python && (stream.has_patroni || is_of_unit) || run.line.frame.is_some()) {
             run.line.program = Some(Program::Patroni);
         }
+    }
+}
+
+/// Where the members are listed, the one host in the prompts that is none of theirs can be where somebody has copied the logs to.
+/// Several such hosts are kept, because they tell the logs apart.
+fn forget_workstation(streams: &mut [Stream], without_member: Vec<usize>) {
+    let hosts = without_member.iter().filter_map(|index| Some(&streams[*index].host.as_ref()?.name));
+    if BTreeSet::from_iter(hosts).len() == 1 {
+        without_member.into_iter().for_each(|index| streams[index].host = None);
     }
 }
 

@@ -153,6 +153,8 @@ impl Snapshot {
         if diagnosis.is_some() {
             order.extend(files.iter().map(|file| file.name.clone()).zip(0_usize..));
             assembly.snapshot.additions = CaptureAdditions::take_from(&mut files).into();
+        } else {
+            assembly.snapshot.additions = CaptureAdditions::histories_in(&files).into();
         }
         let remainders = assembly.take_large_logs(&mut files);
         if diagnosis.is_some() {

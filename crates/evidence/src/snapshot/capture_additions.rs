@@ -47,6 +47,12 @@ impl CaptureAdditions {
         additions
     }
 
+    /// Only the histories of the keys, which show every command what has changed.
+    pub(crate) fn histories_in(files: &[RawFile]) -> Self {
+        let histories = files.iter().filter_map(|file| capture_additions::read(KEY_HISTORY_MARK, &file.bytes));
+        Self { histories: histories.collect(), ..Self::default() }
+    }
+
     /// Whether the file is a capture's list of the logs that it collected.
     pub(crate) fn lists_logs(file: &RawFile) -> bool {
         capture_additions::read::<LogSources>(LOG_SOURCES_MARK, &file.bytes).is_some()

@@ -395,9 +395,16 @@ impl Dcs {
         self.kind == DcsKind::Kubernetes && lacks_leader && !self.settles("leader")
     }
 
-    /// The views that the keys were read from; none if there is a dump, too.
+    /// Whether its dump has neither the leader nor a member, as after `etcdctl get` of `/sync`.
+    fn has_only_single_keys(&self) -> bool {
+        self.read_from.contains(&ReadFrom::Dump)
+            && self.kind != DcsKind::Kubernetes
+            && matches!(self.extent, Extent::Only(_))
+    }
+
+    /// The views that the keys were read from; none if there is a dump of the state, too.
     pub fn views(&self) -> impl Iterator<Item = ViewKind> {
-        let has_dump = self.read_from.contains(&ReadFrom::Dump);
+        let has_dump = self.read_from.contains(&ReadFrom::Dump) && !self.has_only_single_keys();
         self.read_from.iter().filter_map(move |from| match from {
             ReadFrom::View(kind) if !has_dump => Some(*kind),
             _ => None,

@@ -48,6 +48,10 @@ pub(crate) struct Shown {
 impl Dcs {
     /// Adds what a view shows and nothing else settles; tells whether there is any such key.
     pub(crate) fn take_view(&mut self, kind: ViewKind, shown: Shown) -> bool {
+        if self.has_only_single_keys() && shown.complete.contains("members/") {
+            // The extent says which keys are known, and the list has what those keys lack.
+            (self.incomplete, self.has_whole_sync) = (None, self.keys.contains_key("sync"));
+        }
         let new: Vec<(String, DcsKey)> = shown.keys.into_iter().filter(|(name, _)| !self.settles(name)).collect();
         let adds_extent = |keys: &BTreeSet<String>| shown.complete.iter().any(|name| !keys.contains(*name));
         let is_used = !new.is_empty() || matches!(&self.extent, Extent::Only(keys) if adds_extent(keys));

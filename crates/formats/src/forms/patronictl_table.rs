@@ -35,6 +35,10 @@ fn read(text: &mut Text<'_>) -> Option<Result<Content, Problem>> {
     (is_all(&text.text[..table.place.start]) && is_all(&text.text[table.place.end..])).then_some(())?;
     let content = Content::View(view(table.kind, Body { text: text.text.to_owned(), tree: table.tree }));
     let content = match table.damage {
+        // Rows that cannot be read do not make an empty cluster.
+        Some(reason) if table.rows == 0 => {
+            Content::CutShort(Box::new(Content::Unused("a table without a readable row")), reason)
+        }
         Some(reason) => Content::CutShort(Box::new(content), reason),
         None => content,
     };

@@ -23,6 +23,7 @@ mod occurrences;
 mod other_errors;
 pub mod page;
 pub mod pages;
+mod partial_matches;
 mod platform;
 mod reported;
 mod timeouts;

@@ -205,6 +205,12 @@ impl Observations {
         if let Some(usage) = ticket.disk_usage {
             observations.state("ticket.df", None, usage.fields());
         }
+        for volume in &ticket.full_volumes {
+            let host = volume.host.as_deref();
+            // A member need not have the name of its host.
+            let fields = [("path", Some(volume.mount_point.clone())), ("host", volume.host.clone())];
+            observations.state("ticket.full_volume", host.filter(|host| members.contains(host)), fields);
+        }
         if ticket.has_replica_lag {
             observations.state("ticket.replica_lag", None, []);
         }

@@ -32,6 +32,8 @@ pub(super) struct Occurrence<'p> {
     pub recurs: bool,
     /// Whether it stands for many short failures, with a recovery after each.
     pub is_flapping: bool,
+    /// Whether its lines have the page's event, but do not meet its condition.
+    pub is_partial: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -14,6 +14,7 @@ use crate::causes::observations::{Observations, Period};
 use crate::causes::occurrence::{Ending, Occurrence};
 use crate::causes::page::CausePage;
 use crate::causes::pages::CausePages;
+use crate::causes::partial_matches;
 use crate::diagnosis::Action;
 
 pub(super) fn find<'p>(
@@ -23,7 +24,7 @@ pub(super) fn find<'p>(
 ) -> Vec<Occurrence<'p>> {
     let (mut found, mut taken) = (Vec::new(), BTreeSet::new());
     let (fallbacks, others): (Vec<&CausePage>, Vec<&CausePage>) = pages.all().partition(|page| page.front.fallback);
-    let search = |page: &&'p CausePage| (*page, of_page(page, observations, context, &BTreeSet::new()));
+    let search = |page: &&'p CausePage| (*page, of_page(page, Lines::AllBut(&BTreeSet::new()), observations, context));
     for (page, occurrences) in map_in_parallel(&others, observations.all.len(), search) {
         // A symptom leaves room for a cause that quotes the message.
         taken.extend(occurrences.iter().flat_map(|it| &it.observations).map(|index| (*index, page.front.symptom)));
@@ -31,28 +32,50 @@ pub(super) fn find<'p>(
     }
     for page in fallbacks {
         let is_taken = |(_, by_symptom): &&(usize, bool)| page.front.symptom || !by_symptom;
-        let occurrences =
-            of_page(page, observations, context, &taken.iter().filter(is_taken).map(|(index, _)| *index).collect());
+        let excluded = taken.iter().filter(is_taken).map(|(index, _)| *index).collect();
+        let occurrences = of_page(page, Lines::AllBut(&excluded), observations, context);
         taken.extend(occurrences.iter().flat_map(|it| &it.observations).map(|index| (*index, page.front.symptom)));
         found.extend(occurrences);
+    }
+    for (page, lines) in partial_matches::find(pages, &found, observations) {
+        found.extend(of_page(page, Lines::InPart(&lines), observations, context));
     }
     found.sort_by_key(|it| (it.subject.period.start(), it.subject.observation));
     found.iter_mut().zip(0..).for_each(|(occurrence, node)| occurrence.node = node);
     found
 }
 
+/// The observations on which a page is tried.
+#[derive(Clone, Copy)]
+enum Lines<'l> {
+    /// Those with one of its events, except for these.
+    AllBut(&'l BTreeSet<usize>),
+    /// These, whether or not its condition holds.
+    InPart(&'l BTreeSet<usize>),
+}
+
 fn of_page<'p>(
     page: &'p CausePage,
+    lines: Lines<'_>,
     observations: &'p Observations,
     context: &Context,
-    excluded: &BTreeSet<usize>,
 ) -> Vec<Occurrence<'p>> {
-    let front = &page.front;
-    let indexes: BTreeSet<usize> = front.event.iter().flat_map(|id| observations.with_id(id)).copied().collect();
+    let (front, is_partial) = (&page.front, matches!(lines, Lines::InPart(_)));
+    let indexes = match lines {
+        Lines::AllBut(excluded) => front
+            .event
+            .iter()
+            .flat_map(|id| observations.with_id(id))
+            .filter(|it| !excluded.contains(it))
+            .copied()
+            .collect(),
+        Lines::InPart(lines) => lines.clone(),
+    };
+    let condition = front.when.as_ref().filter(|_| !is_partial);
     let (mut found, mut last_of) = (Vec::<Occurrence<'p>>::new(), HashMap::new());
     // The messages that the condition rejects wherever they stand.
     let mut unfit = foldhash::HashSet::default();
-    for &index in indexes.difference(excluded) {
+    for index in indexes {
         let event = &observations.all[index].event;
         let wording = event.wording.map(|it| (it, event.id, event.program, observations.all[index].ids.first()));
         if wording.is_some_and(|it| unfit.contains(&it)) {
@@ -61,7 +84,7 @@ fn of_page<'p>(
         let member = event.writer().map(str::to_owned);
         let (period, count) = (Period::of(event), event.count);
         let mut subject = Subject { observation: index, member, period, count, ..Subject::default() };
-        if let Some((false, is_by_wording)) = front.when.as_ref().map(|when| context.judge(page, when, &subject)) {
+        if let Some((false, is_by_wording)) = condition.map(|when| context.judge(page, when, &subject)) {
             unfit.extend(wording.filter(|_| is_by_wording));
             continue;
         }
@@ -121,6 +144,7 @@ fn of_page<'p>(
                     lacks_primary: false,
                     recurs: false,
                     is_flapping: false,
+                    is_partial,
                 });
             }
         }

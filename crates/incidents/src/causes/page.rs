@@ -238,11 +238,12 @@ impl CausePage {
 
     /// What is wrong with the page by itself: events that do not exist, and Jinja that does not compile.
     pub fn mistakes(&self) -> Vec<String> {
-        const NO_LINES: [&str; 15] = [
+        const NO_LINES: [&str; 16] = [
             "system_reason",
             "burst",
             "gap.member",
             "dcs.setting_changed",
+            "ticket.full_volume",
             "ticket.mistake",
             "ticket.parameter",
             "sql.row",

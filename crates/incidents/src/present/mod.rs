@@ -62,12 +62,50 @@ pub(crate) fn end_incidents(
     for (incident, explanation) in diagnosis.incidents.iter().zip(explanations) {
         let last_seen = last_logged(incident, explanation).map(Stamp::seconds);
         if last_seen.is_some_and(|it| has_ended(&condition, cluster, incident, explanation, now - it <= longest_loop)) {
-            (explanation.is_ongoing, explanation.is_unconfirmed, explanation.is_promoting) = (false, false, false);
-            explanation.has_leader_again |= incident.is_open_race();
-            explanation.chain.iter_mut().for_each(|link| link.is_ongoing = false);
+            mark_ended(incident, explanation);
         }
     }
     condition.is_decided()
+}
+
+/// Ends the times without a leader if a table below all the logs shows a leader, and every member at work.
+///
+/// A pasted table has no clock, but it is later than the lines above it. It says nothing about writes, archiving or a second primary.
+pub(crate) fn end_by_later_table(
+    snapshot: &Snapshot,
+    diagnosis: &Diagnosis,
+    explanations: &mut [Explanation],
+    problems: &[Problem],
+) {
+    let [cluster] = snapshot.clusters.as_slice() else { return };
+    let (Some(list), Some(leader)) = (&cluster.member_list, cluster.leader()) else { return };
+    let (states, logs) = (cluster.member_states(), &diagnosis.material);
+    let is_last = list.lines_around(logs).0.len() == logs.timeline.events.len();
+    let all_work = states.iter().all(|(name, it)| it.is_running() && (*name == leader || it.streams() == Some(true)));
+    if !is_last || !all_work || problems.iter().any(|it| failed_action(it).is_some()) {
+        return;
+    }
+    for (incident, explanation) in diagnosis.incidents.iter().zip(explanations) {
+        let is_of_leader = matches!(question_of(incident.action), HealthQuestion::Dcs | HealthQuestion::Primary);
+        let is_listed = incident.leader.iter().chain(&incident.nodes).all(|name| states.contains_key(name.as_str()));
+        let is_open = explanation.is_ongoing || explanation.is_unconfirmed;
+        if is_open
+            && is_of_leader
+            && is_listed
+            && incident.time.is_some()
+            && !explanation.has_split_brain
+            && !explanation.is_advisory()
+        {
+            mark_ended(incident, explanation);
+            explanation.fixes.clear();
+        }
+    }
+}
+
+fn mark_ended(incident: &Incident, explanation: &mut Explanation) {
+    (explanation.is_ongoing, explanation.is_unconfirmed, explanation.is_promoting) = (false, false, false);
+    explanation.has_leader_again |= incident.is_open_race();
+    explanation.chain.iter_mut().for_each(|link| link.is_ongoing = false);
 }
 
 /// If the logs end in a failure and do not show whether it lasts, the same kind of failure in the state shows that it does.

@@ -12,6 +12,7 @@ use patrolint_formats::forms::content::ViewKind;
 use patrolint_logs::timeline::Place;
 use patrolint_model::bounds::MAX_SYMPTOMS;
 use patrolint_model::condition::HealthQuestion;
+use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::syntax::tree::Span;
@@ -84,6 +85,7 @@ impl Diagnosis {
     pub(crate) fn add_states(
         &mut self,
         failures: &[&Problem],
+        problems: &[Problem],
         explanations: &[Explanation],
         snapshot: &Snapshot,
         given: Given,
@@ -124,15 +126,18 @@ impl Diagnosis {
                     Check::Log { node: node.clone(), at: None }
                 };
                 let open = vec![Open { cause: Possible::Origin, check }];
+                let faults = problems
+                    .iter()
+                    .filter(|it| action == Action::Join && !is_observed && is_fault_of(it, node.as_ref()));
                 self.incidents.push(Incident {
+                    causes: faults.map(cause_of).collect(),
                     nodes: Vec::from_iter(node),
                     open,
                     ..Incident::failed(action, self.leader.clone())
                 });
             }
             let incident = &mut self.incidents[index];
-            let Problem { code, message, help, .. } = Problem::clone(problem);
-            incident.causes.push(Cause::Finding { code, message, help, is_symptom: problem.has(Trait::Symptom) });
+            incident.causes.push(cause_of(problem));
             incident.evidence.extend(evidence.filter(|line| !incident.evidence.contains(line)));
         }
         if let Some(cluster) = cluster {
@@ -192,6 +197,17 @@ impl Diagnosis {
         files.extend((file == files.len()).then(|| source.name.clone()));
         Some(Evidence { place: Place { file, line }, time: None, node: None, text })
     }
+}
+
+/// Whether it is an error that makes this member unfit, and no failure by itself.
+fn is_fault_of(problem: &Problem, member: Option<&String>) -> bool {
+    let voided = (Guarantee::Candidate, member.cloned());
+    problem.is_error && member.is_some() && problem.voids.contains(&voided) && failed_action(problem).is_none()
+}
+
+fn cause_of(problem: &Problem) -> Cause {
+    let Problem { code, message, help, .. } = problem.clone();
+    Cause::Finding { code, message, help, is_symptom: problem.has(Trait::Symptom) }
 }
 
 fn has_pages(incident: &Incident) -> bool {

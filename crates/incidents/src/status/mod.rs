@@ -1,5 +1,6 @@
 //! One screen on a cluster: is it healthy, would a failover and a switchover work, and what is to be done first.
 
+mod last_edit;
 pub mod machine;
 mod outage;
 pub mod questions;
@@ -57,6 +58,8 @@ pub struct Status {
     pub(crate) has_untold_logs: bool,
     /// Whether a member's host was asked, and could not be read.
     pub(crate) has_unread_host: bool,
+    /// The last edit of the dynamic configuration, if the history of the DCS shows one.
+    last_edit: Option<String>,
     crash: Prediction,
     switchover: Prediction,
     voided: Vec<VoidedGuarantee>,
@@ -150,6 +153,7 @@ impl Status {
                 let may_hide_leader = dcs.lacks_leader_object() || (dcs.is_list_of_members() && !dcs.settles("leader"));
                 dcs.settles_state() && !may_hide_leader
             }),
+            last_edit: last_edit::sentence(&report.snapshot.additions.key_changes(cluster)),
             has_unread_host: cluster.probes.tools_of("unread").any(|it| it["host_of"].is_string()),
             has_untold_logs: report.snapshot.has_logs && !cluster.is_present_observed,
             overview,

@@ -23,6 +23,9 @@ pub(super) fn add(
     if let Some(cause) = cause {
         out.field("Cause", statement(cause));
     }
+    if let Some(edit) = &status.last_edit {
+        out.field("Changed", &*one_line(edit));
+    }
     if let Some(course) = words::expected_course(status) {
         out.field("Expect", &*one_line(&course));
     }

@@ -17,7 +17,7 @@ use patrolint_model::syntax::prompt::typed_command;
 
 use crate::diagnosis::session::primaries;
 use crate::ticket::described::DescribedCluster;
-use crate::ticket::disk_usage::DiskUsage;
+use crate::ticket::disk_usage::{DiskUsage, FullVolume};
 
 const MAX_NAMES: usize = 1_000;
 const MAX_ROWS: usize = 1_000;
@@ -63,6 +63,8 @@ pub(crate) struct Ticket {
     pub(crate) described: DescribedCluster,
     /// What `df` printed.
     pub(crate) disk_usage: Option<DiskUsage>,
+    /// The volumes that it shows as full.
+    pub(crate) full_volumes: Vec<FullVolume>,
     /// The rows that psql printed, each with the host in its prompt.
     pub(crate) sql_rows: Vec<(Option<String>, SqlRow)>,
 }
@@ -95,6 +97,7 @@ impl Ticket {
             mentioned: names(&mut asking.clone()),
             described: DescribedCluster::of(&lines),
             disk_usage: DiskUsage::of(&lines),
+            full_volumes: FullVolume::all_in(&lines),
             sql_rows: rows.collect(),
             ..Self::default()
         }

@@ -664,6 +664,8 @@ impl<'a> Scene<'a> {
             mapping([("name", Value::from(*name)), ("may_be_primary", it.may_be_second_primary().into())])
         });
         put("former_leaders", former.collect());
+        let running = cluster.probes.hosts.iter().filter(|(_, host)| host.field("processes", "has_patroni") == true);
+        put("running_patronis", running.map(|(name, _)| name.as_str()).collect());
         put("removed_slots", cluster.removed_slots().into_iter().collect());
         let is_replica =
             |name: &str| self.leader().is_some_and(|leader| leader != name) && cluster.rest.contains_key(name);

@@ -13,7 +13,7 @@ use crate::pages::page::{Each, Page};
 use crate::{expression, facts};
 
 /// Names that exist on whatever a page is evaluated.
-const EVERYWHERE: [&str; 34] = [
+const EVERYWHERE: [&str; 35] = [
     "answers",
     "citus_group",
     "configurations",
@@ -28,6 +28,7 @@ const EVERYWHERE: [&str; 34] = [
     "failsafe",
     "former_leaders",
     "removed_slots",
+    "running_patronis",
     "history",
     "initialize",
     "is_dcs_empty",

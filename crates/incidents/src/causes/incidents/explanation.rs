@@ -41,7 +41,12 @@ impl<'p> Maker<'_, 'p> {
         };
         let message = self.context.text(occurrence.page, &occurrence.front.message, &subject);
         let message = if message.is_empty() { format!("{}.", occurrence.page.title) } else { message };
-        if occurrence.is_flapping { message + " This came and went repeatedly." } else { message }
+        let message = if occurrence.is_flapping { message + " This came and went repeatedly." } else { message };
+        if occurrence.is_partial {
+            message + " This is likely, but the input shows only a part of it."
+        } else {
+            message
+        }
     }
 
     pub(super) fn explanation(
