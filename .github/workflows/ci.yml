@@ -16,11 +16,11 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup default 1.100 && rustup component add clippy rustfmt
       - id: rust
         run: echo "version=$(rustc --version | cut -d ' ' -f 2)" >> "$GITHUB_OUTPUT"
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             ~/.cargo/registry
@@ -40,7 +40,7 @@ jobs:
     outputs:
       jobs: ${{ steps.list.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - id: list
         run: echo "jobs=$(tests/run --long --jobs)" >> "$GITHUB_OUTPUT"
   long:
@@ -58,7 +58,7 @@ jobs:
       matrix:
         rounds: ${{ fromJSON(github.event_name == 'schedule' && '["nightly"]' || needs.rounds.outputs.jobs) }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The round api reads the released commits.
           fetch-depth: 0
@@ -67,11 +67,11 @@ jobs:
           rustup component add clippy
           rustup target add wasm32-unknown-unknown
           apt-get update -qq && apt-get install -qqy python3-venv iproute2
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
-      - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/cache@v4
+      - uses: mamba-org/setup-micromamba@v3
+      - uses: actions/cache@v6
         with:
           path: |
             /usr/local/cargo/registry
@@ -86,6 +86,6 @@ jobs:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
       - run: rustup default 1.100
       - run: .ci/run advisories
