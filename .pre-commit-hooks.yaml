@@ -2,9 +2,9 @@
 
 - id: patrolint
   name: patrolint
-  description: Check Patroni's configuration. The program is built once, which requires a C compiler, Perl and make.
-  language: rust
-  entry: patrolint check .
+  description: Check Patroni's configuration. The first run downloads the program from its release, or else builds it with cargo.
+  language: script
+  entry: packaging/provide run check .
   pass_filenames: false
   types: [text]
 

@@ -13,6 +13,9 @@ inputs:
   version:
     description: If it is set, the job fails unless this release is installed. The tag after @ in uses selects the release
     default: ""
+  token:
+    description: A token that can read the releases of the action's repository. Set it if that repository is private
+    default: ${{ github.token }}
 outputs:
   sarif:
     description: The report for github/codeql-action/upload-sarif; empty if patrolint could not check anything
@@ -20,21 +23,44 @@ outputs:
 runs:
   using: composite
   steps:
+    - name: Look for patrolint
+      id: program
+      shell: bash
+      run: |
+        if ! command -v patrolint; then
+          key=$("$GITHUB_ACTION_PATH/packaging/provide" key)
+          echo "key=$key" >> "$GITHUB_OUTPUT"
+        fi
+    - name: Restore patrolint
+      id: cache
+      if: ${{ steps.program.outputs.key }}
+      uses: actions/cache/restore@v6
+      with:
+        path: ${{ runner.temp }}/patrolint/${{ steps.program.outputs.key }}
+        key: patrolint-${{ steps.program.outputs.key }}
     - name: Install patrolint
       shell: bash
       env:
         VERSION: ${{ inputs.version }}
-      # The program is built from the action's own checkout. No package is fetched by this project's name.
+        GH_TOKEN: ${{ inputs.token }}
+      # The program comes from the action's own repository. No package is fetched by this project's name.
       run: |
-        if ! command -v patrolint; then
-          (cd "$GITHUB_ACTION_PATH" && cargo install --locked --path . --root "$RUNNER_TEMP/patrolint")
-          echo "$RUNNER_TEMP/patrolint/bin" >> "$GITHUB_PATH"
-          PATH="$RUNNER_TEMP/patrolint/bin:$PATH"
+        if ! command -v patrolint > /dev/null; then
+          program=$("$GITHUB_ACTION_PATH/packaging/provide" path "$RUNNER_TEMP/patrolint")
+          dirname "$program" >> "$GITHUB_PATH"
+          PATH="$(dirname "$program"):$PATH"
         fi
         if [ -n "$VERSION" ] && [ "$(patrolint -V)" != "patrolint $VERSION" ]; then
           echo "::error::the input version is $VERSION, but this is $(patrolint -V)"
           exit 2
         fi
+    # actions/cache alone saves only if the job succeeds, so a pull request with a finding would build the program every time.
+    - name: Save patrolint
+      if: ${{ steps.program.outputs.key && steps.cache.outputs.cache-hit != 'true' }}
+      uses: actions/cache/save@v6
+      with:
+        path: ${{ runner.temp }}/patrolint/${{ steps.program.outputs.key }}
+        key: patrolint-${{ steps.program.outputs.key }}
     - name: Check
       id: check
       shell: bash

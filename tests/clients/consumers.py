@@ -279,6 +279,9 @@ class Recipes(unittest.TestCase):
         variables = {"PATH": f"{temporary}:{os.defpath}", "RUNNER_TEMP": temporary, "GITHUB_OUTPUT": output, "GITHUB_STEP_SUMMARY": summary,
                      "GITHUB_WORKSPACE": repository, "PATHS": paths, "ARGUMENTS": arguments, "VERSION": version}
         for step in yaml.safe_load((TOP / "action.yml").read_text())["runs"]["steps"]:
+            # The program is installed, so the cache is not used. pipelines.py tests the other cases.
+            if "uses" in step:
+                continue
             script = write(temporary / "step.sh", step["run"])
             succeed("shellcheck", "--shell=bash", "--severity=warning", script)
             result = run("bash", "--noprofile", "--norc", "-eo", "pipefail", script, cwd=repository, env=variables)

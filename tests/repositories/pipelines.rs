@@ -1,4 +1,5 @@
 //! The recipes of `docs/ci.md`, run as far as no service is needed: a planted mistake stops each, at its line.
+//! Here the program is installed. `tests/clients/pipelines.py` tests how the recipes download, build and cache it.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -90,6 +91,10 @@ fn github() {
         assert!(action.get("inputs").is_some_and(|inputs| inputs.get(entry.key.as_str().expect("a name")).is_some()));
     }
     let steps = action.at(&["runs", "steps"]).and_then(Node::as_sequence).expect("steps");
+    let script = |name: &str| {
+        let step = steps.iter().find(|step| text(step, &["name"]) == name);
+        text(step.expect("the step exists"), &["run"])
+    };
     let path = |name: &str| top.join("..").join(name).display().to_string();
     let [output, summary] = ["output", "summary"].map(path);
     let temporary = path("");
@@ -101,8 +106,8 @@ fn github() {
         ("GITHUB_OUTPUT", &output),
         ("GITHUB_STEP_SUMMARY", &summary),
     ];
-    shell(&top, &text(&steps[0], &["run"]), &variables).exits(0);
-    let run = shell(&top, &text(&steps[1], &["run"]), &variables).exits(1);
+    shell(&top, &script("Install patrolint"), &variables).exits(0);
+    let run = shell(&top, &script("Check"), &variables).exits(1);
     assert!(run.stdout.contains("::error file=node/patroni.yml,line=9,"), "{}", run.stdout);
     let sarif = std::fs::read_to_string(&output).expect("the step has an output");
     let sarif = sarif.trim().strip_prefix("sarif=").expect("the report").to_owned();
@@ -115,7 +120,7 @@ fn github() {
     let describe = |base: &str| {
         let summary = path(&format!("summary of {}", base.len()));
         let variables = [("PATHS", "node\n"), ("BASE", base), ("GITHUB_STEP_SUMMARY", summary.as_str())];
-        shell(&top, &text(&steps[2], &["run"]), &variables).exits(0);
+        shell(&top, &script("Describe the change"), &variables).exits(0);
         std::fs::read_to_string(summary).expect("it is written")
     };
     assert!(describe("HEAD").contains("postgresql.listen"), "{}", describe("HEAD"));
@@ -123,7 +128,7 @@ fn github() {
 
     let summary = path("summary of several paths");
     let variables = [("PATHS", "./node/patroni.yml node/\nother"), ("BASE", "HEAD"), ("GITHUB_STEP_SUMMARY", &summary)];
-    shell(&top, &text(&steps[2], &["run"]), &variables).exits(0);
+    shell(&top, &script("Describe the change"), &variables).exits(0);
     let summary = std::fs::read_to_string(summary).expect("it is written");
     assert!(
         summary.matches("## Configuration change").count() == 1 && summary.contains("postgresql.listen"),
@@ -134,15 +139,11 @@ fn github() {
 /// Whoever registers the name on a package index would run code in our users' pipelines.
 #[test]
 fn no_recipe_installs_by_name() {
-    for recipe in ["action.yml", "packaging/gitlab-ci.yml"] {
-        let text = read(recipe);
-        let installs: Vec<&str> =
-            text.lines().filter(|line| line.contains(" install ") && !line.contains("description")).collect();
-        let is_from_source = |line: &&str| {
-            line.contains("cargo install --locked --path") || line.contains("cargo install --locked --git")
-        };
-        assert!(!installs.is_empty() && installs.iter().all(is_from_source), "{recipe}: {installs:?}");
-    }
+    let recipes = ["action.yml", "packaging/gitlab-ci.yml", ".pre-commit-hooks.yaml"].map(read);
+    assert!(recipes.iter().all(|recipe| recipe.contains("packaging/provide") && !recipe.contains(" install ")));
+    let script = read("packaging/provide");
+    let installs: Vec<&str> = script.lines().filter(|line| line.contains("cargo install")).collect();
+    assert!(installs.len() == 1 && installs[0].contains("cargo install --locked --path ."), "{installs:?}");
 }
 
 #[test]
@@ -186,15 +187,12 @@ fn ansible() {
     assert!(run.stdout.contains("source:9:"), "{}", run.stdout);
 }
 
-/// `packaging/test` lets pre-commit itself run it.
+/// `tests/clients/pipelines.py` lets pre-commit itself run the hook of the recipe.
 #[test]
 fn pre_commit() {
     let top = repository("pipelines-pre-commit/repository");
-    let recipe = tree(&recipe(".pre-commit-config.yaml"));
-    let used = &recipe.get("repos").and_then(Node::as_sequence).expect("a list")[0];
-    let used = text(&used.get("hooks").and_then(Node::as_sequence).expect("a list")[0], &["id"]);
     let hooks = tree(&read(".pre-commit-hooks.yaml"));
-    let hook = hooks.as_sequence().expect("a list").iter().find(|hook| text(hook, &["id"]) == used);
+    let hook = hooks.as_sequence().expect("a list").iter().find(|hook| text(hook, &["id"]) == "patrolint-system");
     let run = shell(&top, &text(hook.expect("the hook exists"), &["entry"]), &[]).exits(1);
     assert!(run.stdout.contains("node/patroni.yml:9:"), "{}", run.stdout);
 }
