@@ -10,6 +10,7 @@ use patrolint_plans::diff::comparison::compared;
 use crate::cli::configuration_options::TwoConfigurations;
 use crate::cli::diff::checkouts::{Checkouts, is_revision};
 use crate::cli::input_options::{ClusterChoice, ForceOption, InputOptions, PostgresOption, TimeOption};
+use crate::cli::judge::Judge;
 #[cfg(feature = "online")]
 use crate::cli::online_options::OnlineOptions;
 use crate::cli::output_options::{DetailOptions, OutputOptions};
@@ -116,16 +117,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         Given { postgres: arguments.postgres.postgres_version, now: arguments.time.now, ..arguments.choice.given()? };
     let names = arguments.names(first, second);
     let paths = first.zip(second).filter(|_| arguments.has_only_paths());
-    if let Some(found) = paths.map(|(old, new)| Checkouts::read(old, new, &arguments.choice)).transpose()?.flatten() {
-        let Checkouts { before, after, mut changed_files, is_complete } = found;
-        // A directory with only the changed files does not remove the others.
-        changed_files.retain(|file| is_complete || file.is_in_after);
-        let after = if is_complete { before.replaced_by(after) } else { before.overlaid(&after)? };
-        let analysis = loading::analyse(before, given).with_rules(arguments.rules.registry()?);
-        let mut report = compared(&analysis, names, after, None, loading::analyse);
-        report.allow_for_unparsed_files();
-        report.account_for(changed_files);
-        return arguments.deliver(report);
+    let checkouts = paths.map(|(old, new)| Checkouts::read(old, new, &arguments.choice, given.now));
+    if let Some(checkouts) = checkouts.transpose()?.flatten() {
+        return compare_checkouts(arguments, checkouts, names, given);
     }
     let input = arguments.input(first)?;
     let (mut before, named) = input.load_named(None)?;
@@ -154,12 +148,31 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
         None => None,
     };
     let analysis = loading::analyse(before, given).with_rules(arguments.rules.registry()?);
-    let mut report = compared(&analysis, names, after, edit, loading::analyse);
+    let mut report = compared(&analysis, names, (after, analysis.settings()), edit, loading::analyse);
     // Without a live cluster, -c names the file that changes, and not a way to the cluster.
     if let Some(deployment) = report.rollout.deployment.as_mut().filter(|_| input.is_live()) {
         input.describe_access(analysis.snapshot(), deployment)?;
     }
-    arguments.deliver(report)
+    arguments.deliver(report, analysis.settings())
+}
+
+/// The difference between a `check` of each checkout.
+fn compare_checkouts(
+    arguments: &Arguments,
+    checkouts: Checkouts,
+    names: [String; 2],
+    given: Given,
+) -> Result<Exit, Failure> {
+    let Checkouts { before, after, settings: [of_before, of_after], mut changed_files, is_complete } = checkouts;
+    // A directory with only the changed files does not remove the others.
+    changed_files.retain(|file| is_complete || file.is_in_after);
+    let mut after = if is_complete { before.replaced_by(after) } else { before.overlaid(&after)? };
+    let settings = Judge::new(of_after, &arguments.rules, given)?.join_settings(&mut after.snapshot);
+    let analysis = Judge::new(of_before, &arguments.rules, given)?.analysis(before);
+    let mut report = compared(&analysis, names, (after, &settings), None, loading::analyse);
+    report.allow_for_unparsed_files();
+    report.account_for(changed_files);
+    arguments.deliver(report, &settings)
 }
 
 /// Drops what BEFORE, e.g. a capture, also contains of the node whose configuration is given with `-c`; returns its place there.
@@ -187,16 +200,12 @@ fn only_of_its_node(before: &mut Snapshot, named: usize, path: Option<&str>) -> 
 }
 
 impl Arguments {
-    fn deliver(&self, report: diff::Report<'_>) -> Result<Exit, Failure> {
+    fn deliver(&self, report: diff::Report<'_>, settings: &Settings) -> Result<Exit, Failure> {
         // What is left out would look like a change.
         let is_whole = report.has_same_files()
             || report.after.snapshot.problems.iter().all(|problem| problem.is_partial() && !problem.is_bound());
         let report = CoveredReport::without_snapshot(Report::Change(Box::new(report)));
-        let exit = if is_whole {
-            report.assessment().exit(self.fail_on.threshold(&Settings::default()))
-        } else {
-            Exit::Failed
-        };
+        let exit = if is_whole { report.assessment().exit(self.fail_on.threshold(settings)) } else { Exit::Failed };
         self.output.deliver(&self.output.answer(&report, self.detail.detail(), exit)?)
     }
 

@@ -75,7 +75,8 @@ impl Judge {
         criteria.analyse(snapshot).with_rules(Arc::clone(&self.registry)).with_settings(settings)
     }
 
-    fn join_settings(&self, snapshot: &mut Snapshot) -> Settings {
+    /// Applies the settings to an input, and returns them as its findings need them.
+    pub(super) fn join_settings(&self, snapshot: &mut Snapshot) -> Settings {
         let settings = self.found.clone().join(snapshot);
         if let Some(file) = &self.found.file {
             let versions = Pinned { patroni: settings.patroni(), postgres: settings.postgres() };

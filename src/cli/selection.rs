@@ -40,7 +40,12 @@ impl Selection {
         if let Some((past, run_in)) = &self.past {
             files = past.of(files, run_in);
         }
-        let Some((settings, settings_file)) = &self.by else { return Ok(files) };
+        Ok(self.without_excluded(files, paths))
+    }
+
+    /// Empties the files that the settings leave out.
+    pub(super) fn without_excluded(&self, mut files: Vec<RawFile>, paths: &[String]) -> Vec<RawFile> {
+        let Some((settings, settings_file)) = &self.by else { return files };
         files.retain(|file| !settings.home.is_file(&file.name, settings_file));
         let needed = ExcludingInput::new(&files, settings).needed_files(paths, self.needs_state);
         warn_of_needed_files(settings_file, &Vec::from_iter(needed.iter().map(String::as_str)));
@@ -48,7 +53,7 @@ impl Selection {
             let unread = Some(Unread::Deselected(format!("{settings_file} leaves it out")));
             *file = RawFile { name: std::mem::take(&mut file.name), unread, ..RawFile::default() };
         }
-        Ok(files)
+        files
     }
 }
 

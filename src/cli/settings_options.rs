@@ -22,7 +22,7 @@ const MAX_BYTES: u64 = 16 << 20;
 pub struct SettingsOptions {
     /// Read patrolint's own settings from this file.
     ///
-    /// By default, check, status, report, baseline, lsp and a live diagnose use the nearest patrolint.yml or .patrolint.yml
+    /// By default, check, status, report, baseline, lsp, a diff of two checkouts and a live diagnose use the nearest patrolint.yml or .patrolint.yml
     /// in or above the directory of the inputs. The other commands read settings only with --settings or --profile.
     #[arg(long, value_name = "FILE")]
     settings: Option<String>,
@@ -91,6 +91,16 @@ impl SettingsOptions {
 }
 
 impl Found {
+    /// The same settings for a copy of the checkout at `path`, which lies at `copy`.
+    pub fn for_copy(&self, path: &str, copy: &str) -> Self {
+        let mut found = self.clone();
+        let home = &mut found.settings.home;
+        if home.folder == folder(&home.run_in, path) {
+            home.folder = folder(&home.run_in, copy);
+        }
+        found
+    }
+
     /// Adds the text to those that findings can point into.
     pub fn join(mut self, snapshot: &mut Snapshot) -> Settings {
         let Some(name) = self.file else { return self.settings };

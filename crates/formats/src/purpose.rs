@@ -3,7 +3,12 @@
 /// Whether a file is there to be copied and adapted. So are the defaults of a role, which its users override.
 pub fn is_example(path: &str) -> bool {
     let is_default = own_part(path).split('/').rev().skip(1).take(2).any(|folder| folder == "defaults");
-    is_default || has_word(path, &["doc", "docs", "example", "examples", "sample", "samples"])
+    is_default || is_named_as_example(path)
+}
+
+/// Whether the path of a file calls it an example. Unlike a default, such a file is not deployed as it is.
+pub fn is_named_as_example(path: &str) -> bool {
+    has_word(path, &["doc", "docs", "example", "examples", "sample", "samples"])
 }
 
 /// Whether a file is run as it is, for a trial.

@@ -170,14 +170,16 @@ fn blanks(character: char) -> impl Iterator<Item = char> {
 fn next_mark(text: &str, from: usize) -> Option<(Range<usize>, Kind)> {
     let mut start = from;
     loop {
-        start += text[start..].find(|letter| matches!(letter, '{' | '<' | '%' | '$' | '@' | '`' | '_' | 'A'..='Z'))?;
+        start +=
+            text[start..].find(|letter| matches!(letter, '$' | '`' | '_' | 'A'..='Z') || SIGNS.contains(letter))?;
         let here = &text[start..];
         let mark = MARKS.iter().find(|(open, ..)| here.starts_with(open));
         let found = mark.and_then(|(open, close, kind)| {
             Some((start..start + open.len() + end(&here[open.len()..], close)?, *kind))
         });
         let is_inside_word = text[..start].ends_with(is_of_word) && here.starts_with(is_of_word);
-        let word = || placeholder(here).or_else(|| variable(here)).or_else(|| enclosed(here));
+        let word =
+            || placeholder(here).or_else(|| variable(here)).or_else(|| enclosed(here)).or_else(|| mirrored(here));
         let found = found.or_else(|| Some((start..start + (!is_inside_word).then(word)??, Kind::Value)));
         if found.is_some() {
             return found;
@@ -236,6 +238,30 @@ fn enclosed(text: &str) -> Option<usize> {
     let (inner, close) = text.strip_prefix('{').zip(Some('}')).or_else(|| text.strip_prefix('%').zip(Some('%')))?;
     let word = capitals(inner).filter(|word| 1 < word.len())?;
     inner[word.len()..].starts_with(close).then_some(word.len() + 2)
+}
+
+/// The signs with which the placeholders of other tools begin.
+const SIGNS: &str = "<{[(%@~";
+
+/// Whether a text has a placeholder of a tool that patrolint does not know.
+pub(crate) fn has_foreign_placeholder(text: &str) -> bool {
+    let mut marks = std::iter::successors(next_mark(text, 0), |(mark, _)| next_mark(text, mark.end));
+    marks.any(|(mark, _)| !text[mark.clone()].starts_with("{{") && mirrored(&text[mark.clone()]) == Some(mark.len()))
+}
+
+/// The length of a name between signs and their mirror image, such as `<{ name }>`, `[[name]]` or `@NAME@`, that a text begins with.
+fn mirrored(text: &str) -> Option<usize> {
+    const MAX_SIGNS: usize = 3;
+    let count = text.chars().take(MAX_SIGNS).take_while(|letter| SIGNS.contains(*letter)).count();
+    let (signs, inner) = text.split_at(count);
+    let inner = inner.trim_start_matches(' ');
+    let (name, rest) = inner.split_at(inner.find(|letter| !is_of_word(letter) && !matches!(letter, '.' | '-'))?);
+    // One sign alone is also the syntax of YAML, of an address or of a format.
+    let is_marked = 1 < count || matches!(signs, "@" | "%") && 1 < name.len() && !name.contains(char::is_lowercase);
+    (is_marked && name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '.')).then_some(())?;
+    let mirror = |sign| "<{[(".find(sign).map_or(sign, |index| ['>', '}', ']', ')'][index]);
+    let rest = rest.trim_start_matches(' ').strip_prefix(&String::from_iter(signs.chars().rev().map(mirror)))?;
+    Some(text.len() - rest.len())
 }
 
 /// Where a mark ends; brackets in it have to be closed first.

@@ -36,4 +36,6 @@ pub enum Trait {
     Symptom,
     /// The members' configurations decide it, so it also runs on the cluster that a repository would start.
     Derivable,
+    /// A new cluster with this mistake never gets a leader.
+    StopsBootstrap,
 }

@@ -51,6 +51,9 @@ impl CoveredReport<'_> {
         if matches!(self.report, Report::Status(_) | Report::Fleet(_)) || self.begins_with_status() {
             return Ok((title, document));
         }
+        if matches!(&self.report, Report::Change(change) if change.is_unrelated() && detail != Detail::Full) {
+            return Ok((title, document));
+        }
         document.front_page.clone_from(&self.front_page);
         if let Report::Diagnosis(report) = &self.report
             && format == Format::Html

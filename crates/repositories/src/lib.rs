@@ -12,10 +12,12 @@ pub mod changed_files;
 pub mod charts;
 pub mod daemons;
 pub mod launchers;
+pub mod reach;
 pub mod render;
 pub mod rendering;
 pub mod services;
 pub mod shell_variables;
+pub mod unread_values;
 
 mod file_kind;
 mod tracing;

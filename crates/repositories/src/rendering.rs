@@ -4,6 +4,8 @@ use std::ops::Range;
 
 use crate::Place;
 use crate::file_kind::FileKind;
+use crate::reach::Reach;
+use crate::unread_values::UnreadValue;
 
 /// A file as a deployment tool would write it. It contains secrets, and `Debug` shows none.
 #[derive(Clone, Default)]
@@ -98,6 +100,12 @@ pub struct Evaluation {
     pub absent: Vec<String>,
     /// The files that look like a configuration and are never deployed, each with what it is.
     pub unused: Vec<(String, &'static str)>,
+    /// The templates that it would write Patroni's configuration from, and that patrolint cannot evaluate.
+    pub not_rendered: Vec<String>,
+    /// The files and the parts of files that bear on what it would write.
+    pub reach: Reach,
+    /// The values that it never reads, although they seem to be meant for a cluster.
+    pub unread_values: Vec<UnreadValue>,
 }
 
 impl std::fmt::Debug for Rendering {

@@ -2,6 +2,7 @@
 
 pub mod cluster;
 pub mod consequences;
+mod ignored_keys;
 pub mod observed;
 pub mod operator;
 mod parameters;
@@ -131,6 +132,8 @@ pub enum Reason {
     Unused(Because),
     /// No release has such a key.
     UnknownKey,
+    /// Patroni reads the key only in another section.
+    Misplaced,
     /// This release does not read it; these do.
     OtherReleases(Releases),
     /// PostgreSQL takes both values for the same.
@@ -179,6 +182,7 @@ pub(crate) fn changes(before: &Configured<'_>, after: &Configured<'_>) -> Vec<Ch
             change.remark = Some(Remark::Written(unused.setting.value(), unused.because.clone()));
         }
     }
+    ignored_keys::mark(&mut found, before.effective, after.effective);
     found.extend(without_effect(before.effective, after.effective, &found));
     sort(&mut found);
     found

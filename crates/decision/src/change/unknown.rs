@@ -7,7 +7,9 @@ use patrolint_model::config::effective::{Origin, Setting};
 use patrolint_model::source_map::{SourceMap, UnknownValue};
 use patrolint_model::syntax::tree::Value;
 
-use crate::change::{Change, Configured, effect, has_left_bootstrap, is_of_bootstrap, place_of, settings, sort};
+use crate::change::{
+    Change, Configured, effect, has_left_bootstrap, ignored_keys, is_of_bootstrap, place_of, settings, sort,
+};
 
 /// A node's configuration with the texts that it points into.
 pub(super) type Side<'a> = (Configured<'a>, &'a SourceMap);
@@ -37,6 +39,7 @@ pub(super) fn compare_origins(changes: &mut Vec<Change>, before: Side<'_>, after
         changes.push(Change { path: path.clone(), before, after, from, to, place, effect, remark });
         changed.insert(path.clone());
     }
+    ignored_keys::mark(changes, before.0.effective, after.0.effective);
     sort(changes);
     changed
 }

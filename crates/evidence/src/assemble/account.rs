@@ -85,8 +85,10 @@ impl Assembly {
 
     /// Why a file cannot be called unrelated to the clusters that have these names.
     fn doubt<'f>(&self, file: &'f RawFile, names: &HashSet<String>) -> Option<&'f str> {
-        if let Some(Unread::Skipped(reason)) = &file.unread {
-            return Some(reason);
+        match &file.unread {
+            Some(Unread::Skipped(reason)) => return Some(reason),
+            Some(Unread::Withheld(reason)) => return Some(reason),
+            _ => {}
         }
         let (name, is_in_project) = (FileName::of(&file.name, false), self.projects.is_in_project(&file.name));
         if file.is_excluded() {

@@ -45,6 +45,7 @@ impl Assembly {
                 let is_unknown = match file.unread {
                     None => identified.as_ref().is_err_and(|error| !error.is_known_form),
                     Some(Unread::Skipped(_) | Unread::Excluded(_) | Unread::Packed(_) | Unread::Binary) => true,
+                    Some(Unread::Withheld(_)) => identified.as_ref().is_err_and(|error| !error.is_known_form),
                     Some(_) => false,
                 };
                 if is_unknown {

@@ -57,6 +57,7 @@ use patrolint_model::syntax::tree::Node;
 use patrolint_repositories::ansible;
 use patrolint_repositories::daemons::Files;
 use patrolint_repositories::launchers::Launchers;
+use patrolint_repositories::reach::compose;
 use patrolint_repositories::render::Renderer;
 use patrolint_repositories::services::ServiceInputs;
 use patrolint_repositories::shell_variables::ShellVariables;
@@ -135,6 +136,8 @@ impl Snapshot {
         let mut saved = saved_output::remove(&mut files);
         let projects = Projects::of(&files, walked, only_deployed);
         projects.leave_out_tests(&mut files);
+        let is_of_deployment = |file: &&mut RawFile| only_deployed && file.named || projects.is_walked(&file.name);
+        files.iter_mut().filter(is_of_deployment).for_each(input::seal::withhold_if_sealed);
         let logs = ReadLogs::new(diagnosis.unwrap_or_default());
         let mut assembly = Assembly { budget, wanted, logs, projects, ..Assembly::default() };
         assembly.snapshot.is_for_diagnosis = diagnosis.is_some();
@@ -177,6 +180,7 @@ impl Snapshot {
         files.iter().for_each(|file| assembly.note(file));
         let mut files = assembly.add_charts(files, vocabulary, renderer);
         assembly.add_evaluation(ansible::evaluate(&files), &mut files, vocabulary);
+        assembly.add_evaluation(compose::withheld_files(&files), &mut files, vocabulary);
         assembly.read_all(files, vocabulary);
         // Whole logs are read before the other files.
         let Snapshot { read, sources, .. } = &mut assembly.snapshot;
@@ -338,6 +342,7 @@ impl Assembly {
         self.separate_alternatives();
         self.account_for_services();
         self.excuse_mentions();
+        self.note_samples();
         self.refuse_crowds();
         self.account_for_unknown_output();
         let mut snapshot = self.snapshot;

@@ -3,13 +3,14 @@
 //! A project is a folder that a walk enters and that has a mark of one, such as `.git` or `pom.xml`. The folder of a support ticket has
 //! none, so all of it is evidence. Only the path below a project counts, never the path above it.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use patrolint_formats::forms::content::{Content, Document, ViewKind};
 use patrolint_formats::forms::problem::{DocumentError, Problem};
 use patrolint_formats::forms::{FileName, is_whole_configuration};
 use patrolint_formats::input::{RawFile, Unread};
 use patrolint_formats::path::directory;
+use patrolint_formats::purpose;
 
 use crate::assemble::Assembly;
 use crate::assemble::placement::above;
@@ -86,7 +87,7 @@ pub(super) struct Projects {
     roots: HashSet<String>,
     /// Folders with one of the [`BUILD_FILES`].
     programs: HashSet<String>,
-    /// Folders with one of the [`ENVIRONMENTS`].
+    /// Folders with a folder or a file for one of the [`ENVIRONMENTS`].
     with_environments: HashSet<String>,
     /// Folders that `patrolint capture` wrote.
     captures: HashSet<String>,
@@ -113,7 +114,7 @@ impl Projects {
             if TOOLING.iter().any(|end| name.ends_with(end)) {
                 with_tooling.extend(projects.folders(&file.name));
             }
-            let environments = above(&file.name).filter(|folder| ENVIRONMENTS.contains(&last_part(folder)));
+            let environments = above(&file.name).chain([&*file.name]).filter(|it| ENVIRONMENTS.contains(&stem(it)));
             projects.with_environments.extend(environments.map(|folder| directory(folder).to_owned()));
             projects
                 .whole_configurations
@@ -202,18 +203,31 @@ impl Projects {
         Some(folders)
     }
 
+    /// Whether the path of a file that a walk found calls it an example, or puts it among tests.
+    fn is_sample(&self, path: &str) -> bool {
+        // The name of a host can have any word.
+        let path = path.split_once("host_vars/").map_or(path, |(folder, _)| &path[..folder.len() + "host_vars".len()]);
+        let folders = self.folders(path);
+        let mut parts = [path].into_iter().chain(folders.iter().copied()).zip(&folders);
+        let is_test = parts.any(|(part, parent)| TEST_FOLDERS.contains(&stem(part)) && !self.has_environments(parent));
+        self.is_walked(path) && (is_test || purpose::is_named_as_example(self.below_named_folder(path)))
+    }
+
+    /// Whether `test` is the name of an environment in this folder.
+    fn has_environments(&self, folder: &str) -> bool {
+        self.with_environments.contains(folder) || ENVIRONMENT_PARENTS.contains(&last_part(folder))
+    }
+
     fn test_file(&self, file: &RawFile) -> Option<TestFile> {
         let folders = self.folders_in_project(&file.name).filter(|_| !file.named)?;
         let below_root = || folders.windows(2).map(|pair| (last_part(pair[0]), pair[1]));
-        let is_environment =
-            |parent: &str| self.with_environments.contains(parent) || ENVIRONMENT_PARENTS.contains(&last_part(parent));
         let is_fixture =
             |(name, parent)| FIXTURE_FOLDERS.contains(&name) || (last_part(parent), name) == ("src", "test");
         if below_root().any(is_fixture) {
             return Some(TestFile::Fixture);
         }
         let is_of_program = folders.iter().any(|folder| self.programs.contains(*folder));
-        let is_test = below_root().any(|(name, parent)| TEST_FOLDERS.contains(&name) && !is_environment(parent));
+        let is_test = below_root().any(|(name, parent)| TEST_FOLDERS.contains(&name) && !self.has_environments(parent));
         let kind = if file.name.ends_with(".json") { TestFile::Fixture } else { TestFile::Setup };
         (is_of_program && is_test).then_some(kind)
     }
@@ -229,9 +243,22 @@ enum TestFile {
 }
 
 impl Assembly {
+    /// Notes the examples and the files of tests. Beside the state of a cluster, the files are those that it runs with.
+    pub(super) fn note_samples(&mut self) {
+        let snapshot = &self.snapshot;
+        if snapshot.has_members() {
+            return;
+        }
+        let sources = snapshot.sources.iter().map(|(_, source)| &source.name);
+        let deployments = snapshot.checkout.destinations.values().map(|destination| &destination.deployment);
+        let paths = BTreeSet::from_iter(sources.chain(deployments));
+        let samples = paths.into_iter().filter(|path| !self.named.contains(*path) && self.projects.is_sample(path));
+        self.snapshot.checkout.samples = samples.cloned().collect();
+    }
+
     /// Once a configuration is read, the scripts and programs of a project that mention a setting are no gap in the check.
     pub(super) fn excuse_mentions(&mut self) {
-        let has_configuration = !self.snapshot.configurations.is_empty() || !self.snapshot.drafts.is_empty();
+        let has_configuration = self.snapshot.has_configuration();
         for error in std::mem::take(&mut self.snapshot.problems) {
             let is_mention = matches!(error.problem, Problem::NotEvaluated(_))
                 && self.projects.is_walked(&error.name)
@@ -253,6 +280,10 @@ pub(super) fn is_project_mark(name: &str) -> bool {
 
 fn last_part(path: &str) -> &str {
     FileName::of(path, false).name
+}
+
+fn stem(path: &str) -> &str {
+    last_part(path).split('.').next().unwrap_or_default()
 }
 
 fn configures_patroni(file: &RawFile) -> bool {

@@ -1,10 +1,10 @@
 //! Reads what deployment tools would write, and links it to the files that it is made of.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::ops::Range;
 
 use patrolint_formats::forms::content::{Content, View, ViewKind};
-use patrolint_formats::forms::problem::DocumentError;
+use patrolint_formats::forms::problem::{DocumentError, Problem};
 use patrolint_formats::forms::{Vocabulary, identify};
 use patrolint_formats::input::RawFile;
 use patrolint_formats::substitution;
@@ -13,6 +13,7 @@ use patrolint_model::secrets::{Kept, prose};
 use patrolint_model::source_map::{Origin, Origins, Source, SourceId};
 use patrolint_model::syntax::tree::Span;
 use patrolint_repositories::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
+use patrolint_repositories::unread_values::UnreadValue;
 
 use crate::assemble::Assembly;
 use crate::daemons::add_draft;
@@ -26,6 +27,7 @@ pub(super) struct Renderings {
     by_name: HashMap<String, Rendering>,
     /// The texts of the files that their parts come from.
     texts: HashMap<String, String>,
+    unread_values: BTreeSet<UnreadValue>,
 }
 
 impl Renderings {
@@ -61,8 +63,27 @@ impl Assembly {
         files: &mut Vec<RawFile>,
         vocabulary: Vocabulary<'_>,
     ) {
-        let Evaluation { renderings, service_files, inputs, left_out, unusable, unused, encrypted, absent } =
-            evaluation;
+        let Evaluation {
+            renderings,
+            service_files,
+            inputs,
+            left_out,
+            unusable,
+            unused,
+            encrypted,
+            absent,
+            not_rendered,
+            reach,
+            unread_values,
+        } = evaluation;
+        self.snapshot.checkout.reach.extend(reach);
+        for name in not_rendered {
+            let reason = "patrolint cannot evaluate the configuration that it writes; check the generated patroni.yml, and \
+                          list this file under exclude in patrolint.yml";
+            let problem = Problem::NotRendered(reason.to_owned());
+            files.retain(|file| file.name != name);
+            self.snapshot.problems.push(DocumentError { name, problem, is_known_form: true });
+        }
         self.snapshot.encrypted_files.extend(encrypted);
         self.snapshot.absent_files.extend(absent);
         for (name, what) in unused {
@@ -73,15 +94,22 @@ impl Assembly {
         }
         for (name, reason) in unusable {
             // Otherwise a file that was not read would be reported twice.
-            files.retain(|file| file.name != name || file.unread.is_none());
-            self.problem(&name, reason);
+            let unread = files.extract_if(.., |file| file.name == name && file.unread.is_some()).last();
+            let is_withheld = unread.is_some_and(|file| file.is_withheld());
+            let problem = if is_withheld { Problem::Withheld(reason) } else { Problem::Unusable(reason) };
+            self.snapshot.problems.push(DocumentError { name, problem, is_known_form: true });
         }
         let of_services = service_files.iter().map(|file| &file.rendering);
         let parts = renderings.iter().chain(of_services).flat_map(|rendering| &rendering.origins);
-        let traced: HashSet<&str> = parts.map(|part| part.place.file.as_str()).collect();
+        let traced: HashSet<&str> = parts
+            .map(|part| &part.place)
+            .chain(unread_values.iter().map(|it| &it.place))
+            .map(|place| place.file.as_str())
+            .collect();
         for file in files.iter().filter(|file| traced.contains(file.name.as_str())) {
             self.renderings.texts.insert(file.name.clone(), String::from_utf8_lossy(&file.bytes).into_owned());
         }
+        self.renderings.unread_values.extend(unread_values);
         self.service_inputs.rendered.extend(service_files);
         let replaced: HashSet<&str> = inputs.iter().map(|(name, _)| name.as_str()).collect();
         files.retain(|file| !replaced.contains(file.name.as_str()));
@@ -132,7 +160,7 @@ impl Assembly {
 
     /// Adds the files that the renderings come from, once all texts are masked.
     pub(super) fn link_renderings(&mut self) {
-        let Renderings { by_name, texts } = std::mem::take(&mut self.renderings);
+        let Renderings { by_name, texts, unread_values } = std::mem::take(&mut self.renderings);
         let sources = &mut self.snapshot.sources;
         let of_source = |(id, source): (SourceId, &Source)| Some((id, by_name.get(source.rendering()?)?));
         let rendered: Vec<(SourceId, &Rendering)> = sources.iter().filter_map(of_source).collect();
@@ -168,6 +196,13 @@ impl Assembly {
             }
             sources.mark_rendered(*id, Origins::new(origins), &rendering.unknown, rendering.is_open);
             sources.mark_conditional(*id, rendering.conditional.clone());
+        }
+        for value in unread_values {
+            let Some((name, text)) = texts.get_key_value(&value.place.file) else { continue };
+            let (source, kept) =
+                files.entry(name).or_insert_with(|| (sources.add(name, text.as_str()), Kept::default()));
+            kept.visible.push(value.place.start..value.place.end);
+            self.snapshot.checkout.unread_values.push((Span::new(*source, value.place.start, value.place.end), value));
         }
         for (name, (source, mut kept)) in files {
             kept.visible.extend(tags_without_strings(&texts[name]));

@@ -223,7 +223,7 @@ impl Layer {
 
 fn gap_of_problem(error: &DocumentError) -> Unknown {
     let kind = match error.problem {
-        Problem::NotEvaluated(_) | Problem::NotRendered(_) => UnknownKind::NotEvaluated,
+        Problem::NotEvaluated(_) | Problem::NotRendered(_) | Problem::Withheld(_) => UnknownKind::NotEvaluated,
         Problem::CutShort(_) => UnknownKind::CutShort,
         Problem::Unexplained(_) => UnknownKind::Unexplained,
         _ if error.is_bound() => UnknownKind::LimitReached,

@@ -1,9 +1,13 @@
 //! Two checkouts of one repository. Each is complete, so its nodes are paired with those of the other, and nothing is taken over.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 use std::ops::Range;
 
+use patrolint_formats::input::RawFile;
 use patrolint_model::source_map::SourceId;
+use patrolint_model::syntax::tree::Span;
+use patrolint_repositories::reach::Reach;
+use patrolint_repositories::unread_values::UnreadValue;
 
 use crate::snapshot::overlay::Overlaid;
 use crate::snapshot::{ClusterSnapshot, LocalConfiguration, Snapshot};
@@ -19,6 +23,12 @@ pub struct Checkout {
     pub destinations: BTreeMap<SourceId, Destination>,
     /// The files that are not certain to reach Patroni as they are, by their paths. All others are certain.
     pub uncertain: BTreeMap<String, FileAssumption>,
+    /// The examples and the files of tests that were found, and that the user has not named.
+    pub samples: BTreeSet<String>,
+    /// The values that the deployment never reads, each with the place of its name.
+    pub unread_values: Vec<(Span, UnreadValue)>,
+    /// What the evaluation of Ansible and of the charts has reached.
+    pub(crate) reach: Reach,
 }
 
 /// What a finding in a file takes for granted.
@@ -41,7 +51,7 @@ pub enum FileAssumption {
 #[derive(Clone, Debug, Default)]
 pub struct Destination {
     /// The inventory, the playbook, the overlay or the file of values.
-    pub(crate) deployment: String,
+    pub deployment: String,
     /// The host, if it is known.
     pub(crate) host: Option<String>,
     /// The path on the host, if it is known.
@@ -64,11 +74,37 @@ impl Snapshot {
         self.clusters.iter().any(|cluster| !cluster.member_names().is_empty())
     }
 
+    /// Whether it is a whole project without the state of a cluster.
+    pub fn is_project(&self) -> bool {
+        self.checkout.is_project && !self.has_members()
+    }
+
     /// Whether it is what a tool deploys, and not a few loose files that may be meant to replace others.
     pub fn is_repository(&self) -> bool {
         let is_deployed = !self.origin_files.is_empty() || !self.containers.is_empty();
         let has_resources = !self.drafts.is_empty() && self.clusters.iter().all(|cluster| cluster.dcs.is_none());
         !self.has_members() && (self.checkout.is_project || is_deployed || has_resources)
+    }
+
+    /// Whether a configuration of Patroni was read. A few variables in a unit or in a container are none.
+    pub fn has_configuration(&self) -> bool {
+        let is_configuration = |node: &LocalConfiguration| {
+            let has_section = |name| node.document.as_ref().is_some_and(|document| document.get(name).is_some());
+            node.files().is_some_and(|files| !files.is_empty())
+                || node.environment.as_ref().is_some_and(|environment| environment.is_whole())
+                || ["scope", "postgresql", "restapi"].into_iter().any(has_section)
+        };
+        !self.drafts.is_empty() || self.configurations.iter().any(is_configuration)
+    }
+
+    /// Which of the files that it was loaded from bear on its clusters.
+    pub fn reach(&self, files: &[RawFile]) -> Reach {
+        let read = self.read.iter().map(|file| self.sources.file_of(&file.name).0);
+        let unusable = self.problems.iter().map(|problem| problem.name.as_str());
+        let sources = self.sources.iter().map(|(_, source)| source.name.as_str());
+        let used = read.chain(unusable).chain(sources).chain(self.encrypted_files.iter().map(String::as_str));
+        let used = used.chain(self.pins.iter().map(|pin| pin.file.as_str()));
+        self.checkout.reach.clone().complete(files, &used.collect(), &self.services)
     }
 
     /// A later checkout, in which each node knows the one that it replaces.

@@ -262,6 +262,11 @@ pub fn identify(file: &RawFile, vocabulary: Vocabulary<'_>) -> Result<Document, 
             return Ok(Document { name, form: "".into(), content: Content::Unread(reason) });
         }
         Some(Unread::Failed(reason)) => return Err(fail(Problem::Unreadable(reason), true)),
+        Some(Unread::Withheld(reason)) => {
+            let own = FileName::of(&name, named);
+            let is_configuration = own.name.contains("patroni") && own.name.contains(".y");
+            return Err(fail(Problem::Withheld(reason.to_owned()), is_configuration || own.is_of_a_form()));
+        }
         Some(Unread::Exceeds(reason)) => return Err(fail(Problem::Exceeds(reason), true)),
         Some(Unread::Deferred(deferred)) => return Err(fail(Problem::Exceeds(deferred.reason()), deferred.may_matter)),
         Some(Unread::Packed(_) | Unread::Binary) => {

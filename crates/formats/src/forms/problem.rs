@@ -29,7 +29,7 @@ impl DocumentError {
     pub fn is_partial(&self) -> bool {
         self.is_bound()
             || matches!(self.problem, Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_))
-            || matches!(self.problem, Problem::NotRendered(_))
+            || matches!(self.problem, Problem::NotRendered(_) | Problem::Withheld(_))
     }
 
     /// Whether the reader of logs may still understand the file. A log can begin with anything, and have any number of lines.
@@ -57,7 +57,7 @@ impl miette::Diagnostic for DocumentError {
             Problem::TooManyValues => Some(Box::new("for a dump of many clusters, add --fleet")),
             Problem::Exceeds(_) | Problem::Unreadable(_) | Problem::Unusable(_) | Problem::Malformed { .. } => None,
             Problem::NotEvaluated(_) | Problem::CutShort(_) | Problem::Unexplained(_) => None,
-            Problem::NotRendered(_) | Problem::Zeros | Problem::Encoding(_) => None,
+            Problem::NotRendered(_) | Problem::Withheld(_) | Problem::Zeros | Problem::Encoding(_) => None,
             Problem::NewerFormat(_) => Some(Box::new(NewerFormat::HELP)),
             Problem::Contradiction { .. } => Some(Box::new(ONE_MOMENT)),
             _ => Some(Box::new(EXPECTED)),
@@ -122,6 +122,9 @@ pub enum Problem {
     /// Helm or Kustomize was asked for its objects and gave none, for this reason.
     #[error("it was not rendered: {0}")]
     NotRendered(String),
+    /// A deployment loads it, and patrolint did not get its content; the text says why.
+    #[error("{0}")]
+    Withheld(String),
     /// A table of which a part is missing; the text names the part.
     #[error("{0}")]
     CutShort(String),
@@ -154,7 +157,7 @@ impl Problem {
     /// The same as a sentence that names the file.
     fn of_file(&self, name: &str) -> String {
         match self {
-            Self::Unreadable(reason) => format!("cannot read {name}: {reason}"),
+            Self::Unreadable(reason) | Self::Withheld(reason) => format!("cannot read {name}: {reason}"),
             Self::NotEvaluated(_) | Self::CutShort(_) | Self::Unexplained(_) => format!("{name}: {self}"),
             Self::NotRendered(reason) => format!("cannot render {name}: {reason}"),
             Self::NewerFormat(newer) => format!("cannot read {name}: {newer}"),

@@ -82,7 +82,8 @@ fn has_template_syntax(text: &str) -> bool {
     const MANY_MARKS: usize = 8;
     const HIERA: [&str; 4] = ["%{alias(", "%{lookup(", "%{facts.", "%{::"];
     let values = text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.contains("command"));
-    MANY_MARKS <= values.filter(|line| line.contains("${") || line.contains("{{")).count()
+    values.clone().any(template::has_foreign_placeholder)
+        || MANY_MARKS <= values.filter(|line| line.contains("${") || line.contains("{{")).count()
         || HIERA.iter().any(|mark| text.contains(mark))
         // Without quotes, `{{ name }}` is no YAML at all.
         || text.contains("{{") && yaml::parse(NOWHERE, text).is_err()

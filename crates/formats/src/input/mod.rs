@@ -4,6 +4,7 @@
 
 pub mod child_process;
 pub mod files;
+pub mod seal;
 pub mod text;
 
 use std::sync::Arc;
@@ -43,6 +44,8 @@ pub enum Unread {
     Packed(Arc<Container>),
     /// It is no text, so no reader needs it. Its bytes are only a digest.
     Binary,
+    /// It only stands in for its content, for this reason. That matters only if something loads it.
+    Withheld(&'static str),
 }
 
 impl Unread {
@@ -56,6 +59,7 @@ impl Unread {
             Self::Deferred(deferred) => deferred.reason(),
             Self::Packed(_) => "it is an archive".to_owned(),
             Self::Binary => "it is binary".to_owned(),
+            Self::Withheld(reason) => (*reason).to_owned(),
         }
     }
 }
@@ -64,6 +68,11 @@ impl RawFile {
     /// Whether only its name was read, because it is hidden or no part of its repository.
     pub fn is_excluded(&self) -> bool {
         matches!(self.unread, Some(Unread::Excluded(_)))
+    }
+
+    /// Whether it has a content that a deployment can get, and that patrolint did not get.
+    pub fn is_withheld(&self) -> bool {
+        matches!(self.unread, Some(Unread::Withheld(_) | Unread::Excluded(files::exclusion::IGNORED)))
     }
 
     /// Whether its bytes only show its format, and whether it has changed.

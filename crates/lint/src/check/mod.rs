@@ -2,6 +2,7 @@
 
 mod anchor;
 pub mod concise;
+mod digest;
 pub mod github;
 pub mod gitlab;
 pub mod grouping;
@@ -228,7 +229,14 @@ impl<'a> Report<'a> {
 
     /// Whether no rule had anything to look at, so that the absence of findings means nothing.
     pub fn is_unchecked(&self) -> bool {
-        self.findings.is_empty() && (self.checked == 0 || self.snapshot.has_no_facts())
+        self.findings.is_empty() && (self.checked == 0 || self.snapshot.has_no_facts() || self.has_only_variables())
+    }
+
+    /// Whether the input starts Patroni with some variables, and has nothing else that the rules can look at.
+    fn has_only_variables(&self) -> bool {
+        let snapshot = self.snapshot;
+        let has_other_facts = !snapshot.clusters.is_empty() || !snapshot.access_files.is_empty();
+        !snapshot.containers.is_empty() && !has_other_facts && !snapshot.has_configuration()
     }
 
     /// Whether rules applied and not one of them could be judged.

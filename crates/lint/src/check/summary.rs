@@ -6,6 +6,7 @@ use patrolint_answer::document::palette::Tone;
 use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::document::{Cell, Document, Role};
 use patrolint_answer::phrase::{counted, listed};
+use patrolint_evidence::snapshot::checkout::{EVERY_NODE, node_name};
 use patrolint_evidence::snapshot::{Dcs, LocalConfiguration, ReadFrom, RestAnswer};
 use patrolint_formats::forms::content::ViewKind;
 use patrolint_model::severity::Severity;
@@ -54,6 +55,8 @@ pub(super) fn add_headline(
         format!("Nothing was checked. {reason}")
     } else if report.snapshot.has_no_facts() {
         "Nothing was checked.".to_owned()
+    } else if report.has_only_variables() {
+        "Nothing was checked. The input starts Patroni, but has none of its configuration.".to_owned()
     } else if report.is_unchecked() {
         "Nothing was checked, because no rule could run on this input.".to_owned()
     } else {
@@ -63,9 +66,29 @@ pub(super) fn add_headline(
             let text = format!("Apart from what the chapter Incidents shows, the rules found no {new}problem{caveat}.");
             return out.line(Role::Verdict, 0, "", Some(2), text);
         }
-        format!("No {new}problems found in {subject}{caveat}.")
+        format!("No {new}problems found in {subject}{}{caveat}.", checked_nodes(report).unwrap_or_default())
     };
     out.verdict(report.answer().assess(Some(&report.coverage())).cell(), &text);
+}
+
+/// `, for pg1 and pg2`, if only files were checked. The name of a node can be left to its deployment.
+fn checked_nodes(report: &Report<'_>) -> Option<String> {
+    let snapshot = report.snapshot;
+    let nodes = snapshot.configurations.iter().map(|node| node_name(snapshot, node)).filter(|name| name != EVERY_NODE);
+    let resources = snapshot.drafts.iter().filter(|it| it.managed.is_some() && !it.scope.is_empty());
+    let mut names = distinct(nodes.chain(resources.map(|it| format!("cluster {}", it.scope))));
+    if let Some(more @ 1..) = names.len().checked_sub(MAX_NAMES) {
+        names.truncate(MAX_NAMES);
+        names.push(format!("{more} more"));
+    }
+    (cluster_names(report).is_none() && !names.is_empty()).then(|| format!(", for {}", listed(&names)))
+}
+
+/// The end of a report whose warnings are only listed.
+pub(super) fn closing_of_digest(report: &Report<'_>, groups: &[FindingGroup<'_>]) -> Vec<String> {
+    let ran = format!("Ran {}; -v says what was left out.", counted(report.checked, "rule"));
+    let sentences = [ran].into_iter().chain(suppressed(report)).chain(fixable(report, groups));
+    vec![Vec::from_iter(sentences).join(" ")]
 }
 
 /// `2 errors`, `1 note`

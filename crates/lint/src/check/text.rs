@@ -18,7 +18,7 @@ use crate::check::grouping::{FindingGroup, distinct, grouped, grouped_by};
 use crate::check::help::add_help;
 use crate::check::known_bugs::KnownBugs;
 use crate::check::summary::Placement;
-use crate::check::{Report, notes, summary};
+use crate::check::{Report, digest, notes, summary};
 use crate::findings::omission::OmissionReason;
 use crate::findings::suppression::By;
 
@@ -33,15 +33,20 @@ const ROWS_OF_NOTES_AND_SUMMARY: usize = 11;
 pub fn document<'a>(placement: Placement, report: &'a Report<'_>, detail: Detail) -> Document<'a> {
     let mut out = Document::of_lines();
     let groups = grouped(report.findings.iter().filter(|finding| finding.latent_in.is_none()), report.snapshot);
+    let shows_notes = report.shows_notes || detail == Detail::Full;
+    let is_digest = !shows_notes && digest::is_needed(report, &groups);
     let mut closing = Vec::new();
     if detail != Detail::Brief {
         summary::add_headline(report, &groups, placement, &mut out);
         out.gap();
-        closing = summary::closing_lines(report, &groups, detail);
+        closing = match is_digest {
+            true => summary::closing_of_digest(report, &groups),
+            false => summary::closing_lines(report, &groups, detail),
+        };
     }
-    let shows_notes = report.shows_notes || detail == Detail::Full;
+    let least_in_full = if is_digest { Severity::Error } else { Severity::Warning };
     let (full, compact): (Vec<_>, Vec<_>) =
-        groups.iter().partition(|group| shows_notes || group.first().severity != Severity::Note);
+        groups.iter().partition(|group| shows_notes || least_in_full <= group.first().severity);
     for group in &full {
         out.push(Block::Finding(group.first().severity, finding(report, detail, group)));
     }
@@ -52,7 +57,10 @@ pub fn document<'a>(placement: Placement, report: &'a Report<'_>, detail: Detail
     }
     let taken: usize = closing.iter().chain([&layers(&report.coverage())]).map(|line| notes::rows(0, 2, line)).sum();
     let room = ROWS_OF_NOTES_AND_SUMMARY.saturating_sub(if full.is_empty() { taken } else { 0 });
-    notes::add(&compact, &compact_bugs, room, &mut out);
+    if is_digest {
+        digest::add(report, &compact, &mut out);
+    }
+    notes::add(if is_digest { &[] } else { &compact }, &compact_bugs, room, &mut out);
     if detail == Detail::Full {
         write_inputs(report, &mut out);
     }
@@ -441,6 +449,9 @@ mod tests {
         let mut out = Vec::new();
         text::write(&document(Placement::Alone, &report, Detail::Usual), Look::new(false, None), &mut out)
             .expect("writing to memory");
-        assert_eq!(String::from_utf8_lossy(&out), "OK  No problems found in 2 configuration files.\n\nRan 1 rule.\n");
+        assert_eq!(
+            String::from_utf8_lossy(&out),
+            "OK  No problems found in 2 configuration files, for pg1 and pg2.\n\nRan 1 rule.\n"
+        );
     }
 }

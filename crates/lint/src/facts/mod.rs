@@ -40,6 +40,7 @@ use patrolint_model::source_map::SourceId;
 use patrolint_model::syntax::tree::{Mapping, Node as Tree, Span};
 use patrolint_model::syntax::{python, tree};
 use patrolint_model::version::PatroniVersion;
+use patrolint_repositories::services::{ServiceKind, Site, SiteKind};
 
 use crate::expression::{extended, mapping, secret_value};
 use crate::facts::missing::{MissingFact, MissingKind};
@@ -325,6 +326,14 @@ impl<'a> Outline<'a> {
         Vec::from_iter(sketch::files::of_resource(self.snapshot, cluster, release))
     }
 
+    /// Whether a Compose file starts its nodes together with their etcd, so that the cluster has no other member and no past.
+    pub(crate) fn is_self_contained(&self) -> bool {
+        let has_etcd =
+            |site: &Site| site.kind == SiteKind::Compose && site.services(ServiceKind::Etcd).next().is_some();
+        let deployed = self.snapshot.deployed(&self.configurations);
+        deployed.iter().any(|it| has_etcd(it.site) && it.nodes.len() == self.configurations.len())
+    }
+
     /// The release that the user gave, or that the repository pins for all nodes.
     fn release_of_files(&self) -> Option<PatroniVersion> {
         let first = self.configurations.first();
@@ -334,7 +343,7 @@ impl<'a> Outline<'a> {
 }
 
 impl<'a> Scene<'a> {
-    /// The scene of a cluster that was derived from a sketch. It is a draft, so its findings void no guarantee.
+    /// The scene of a cluster that was derived from a sketch.
     pub(crate) fn of_derived(outline: &Outline<'a>, cluster: &'a ClusterSnapshot) -> Self {
         let managed = outline.cluster.and_then(|described| described.managed.as_deref());
         let outline = Outline { cluster: Some(cluster), is_first: false, is_draft: true, ..outline.clone() };

@@ -2,6 +2,7 @@
 //!
 //! No member is the leader here, and a server whose host is not known to be a node may still be one.
 
+use core::net::IpAddr;
 use std::collections::{BTreeSet, HashSet};
 
 use minijinja::Value;
@@ -13,7 +14,7 @@ use patrolint_evidence::tools::is_same_host;
 use patrolint_formats::haproxy::{Backend, CheckKind, Server};
 use patrolint_model::source_map::Source;
 use patrolint_model::version::PatroniVersion;
-use patrolint_repositories::services::{Host, Mention, ProxyFile, Service, ServiceKind, SiteKind};
+use patrolint_repositories::services::{Host, Mention, ProxyFile, Service, ServiceKind, SiteKind, is_local};
 
 use crate::facts::probes::value;
 
@@ -39,6 +40,8 @@ pub(crate) struct DeployedProxy<'a> {
     pub is_certain: bool,
     /// Whether no server is known to be a node, so that the servers on PostgreSQL's port stand in for the nodes.
     pub has_presumed_nodes: bool,
+    /// The real nodes, if those servers and the nodes all have numeric addresses, so that no name can make them equal.
+    pub missed_nodes: Option<Value>,
 }
 
 /// The proxies that are deployed with the nodes of a cluster. Hosts with the same file count once.
@@ -56,6 +59,9 @@ pub(super) fn all<'a>(
             let known = members(snapshot, cluster, host);
             let presumed = presumed_members(cluster, host, file, &known);
             let has_presumed_nodes = !presumed.is_empty();
+            let is_only_cluster = known.len() == site.services(ServiceKind::Patroni).count();
+            let is_missed = has_presumed_nodes && is_only_cluster && known.iter().chain(&presumed).all(has_remote_ip);
+            let missed_nodes = is_missed.then(|| value(&Json::from(known.clone())));
             let nodes = if has_presumed_nodes { presumed } else { known };
             let tool = match service.kind {
                 ServiceKind::Haproxy => Some(haproxy(file, &nodes, patroni)),
@@ -79,10 +85,15 @@ pub(super) fn all<'a>(
                 site: site.kind,
                 is_certain,
                 has_presumed_nodes,
+                missed_nodes,
             });
         }
     }
     proxies
+}
+
+fn has_remote_ip(node: &Json) -> bool {
+    addresses(std::slice::from_ref(node)).any(|address| address.parse::<IpAddr>().is_ok() && !is_local(address))
 }
 
 /// The nodes whose ports are known, as a proxy on `from` reaches them.

@@ -13,9 +13,44 @@ pub(crate) fn lower_if_uncertain(finding: &mut Problem, snapshot: &Snapshot) {
     if finding.severity < Severity::Warning {
         return;
     }
-    if let Some(note) = finding.labels.iter().find_map(|label| assumption(finding, label, snapshot)) {
+    let sample = finding.labels.iter().filter_map(|label| SampleValue::at(label, snapshot)).min();
+    if let Some(SampleValue { is_given, file }) =
+        sample.filter(|it| !it.is_given || finding.severity == Severity::Error)
+    {
+        finding.severity = if is_given { Severity::Warning } else { Severity::Note };
+        finding.notes.push(match is_given {
+            true => format!("This assumes that you deploy {file}, which looks like an example or a test."),
+            false => format!("The value is blank for {file}, which looks like an example or a test."),
+        });
+    } else if let Some(note) = finding.labels.iter().find_map(|label| assumption(finding, label, snapshot)) {
         finding.severity = Severity::Warning;
         finding.notes.push(note);
+    }
+}
+
+/// A value that comes from an example or a test, wherever a report shows it.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SampleValue<'a> {
+    /// Whether the sample has a value at all, and does not leave that to its reader.
+    is_given: bool,
+    file: &'a str,
+}
+
+impl<'a> SampleValue<'a> {
+    /// The whole line counts, because a finding on a value often points at its key.
+    fn at(label: &Label, snapshot: &'a Snapshot) -> Option<Self> {
+        let sample = |name: &str| snapshot.checkout.samples.get(name).map(String::as_str);
+        let source = snapshot.sources.get(label.span.source);
+        let Some(origins) = source.origins() else { return Some(Self { is_given: true, file: sample(&source.name)? }) };
+        let (start, text) = source.line(source.line_of(label.span.start))?;
+        let line = start..label.span.end.max(start + text.len() + 1);
+        let deployment = snapshot.checkout.destinations.get(&label.span.source).and_then(|it| sample(&it.deployment));
+        if let Some(file) = deployment.filter(|_| origins.has_empty_value(&(start..start + text.len() + 1))) {
+            return Some(Self { is_given: false, file });
+        }
+        let file =
+            origins.touching(&line).iter().find_map(|origin| sample(&snapshot.sources.get(origin.source).name))?;
+        Some(Self { is_given: true, file })
     }
 }
 

@@ -37,8 +37,11 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
         let same: Vec<Option<usize>> =
             new.iter().map(|found| known.get_mut(&found.key(by_place, by_identity))?.pop()).collect();
         let gone: HashSet<usize> = same.iter().flatten().copied().collect();
+        let is_new = |(found, same): (&Located, &Option<usize>)| same.is_none_or(|it| found.has_grown_from(&old[it]));
+        let is_kept = Vec::from_iter(new.iter().zip(&same).map(is_new));
+        let unchanged = same.iter().zip(&is_kept).filter_map(|(same, is_new)| same.filter(|_| !is_new));
         // A bug that the release has anyway is no news.
-        let unchanged = gone.iter().map(|index| &old[*index].finding).filter(|finding| finding.latent_in.is_none());
+        let unchanged = unchanged.map(|index| &old[index].finding).filter(|finding| finding.latent_in.is_none());
         // Hosts that share a template share its mistakes.
         remaining.extend(unchanged.map(|finding| {
             let place = finding.span().map(|span| span.editable(&before.0.sources));
@@ -47,8 +50,8 @@ pub fn compare(before: (&Snapshot, &[Judgement]), after: (&Snapshot, &[Judgement
         }));
         let mut index = 0..;
         old.retain(|_| index.next().is_none_or(|index| !gone.contains(&index)));
-        let mut same = same.into_iter();
-        new.retain(|_| same.next().flatten().is_none());
+        let mut is_kept = is_kept.into_iter();
+        new.retain(|_| is_kept.next().unwrap_or(true));
     }
     // What is left of a finding with several places is not new.
     for larger in std::mem::take(&mut old) {
@@ -140,6 +143,13 @@ struct Located {
 }
 
 impl Located {
+    /// Whether it names more keys of its text than before, so that the change has added a mistake to it.
+    fn has_grown_from(&self, earlier: &Self) -> bool {
+        self.finding.message != earlier.finding.message
+            && earlier.other_places.len() < self.other_places.len()
+            && self.other_places.iter().all(|(text, _)| *text == self.place.0)
+    }
+
     fn is_part_of(&self, larger: &Self) -> bool {
         let is_within = |place: &(String, Vec<String>)| !place.1.is_empty() && larger.other_places.contains(place);
         self.finding.code == larger.finding.code

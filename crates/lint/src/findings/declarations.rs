@@ -115,7 +115,7 @@ fn is_in_effect(subject: &Subject<'_>, finding: &Problem) -> bool {
     let scene = subject.scene;
     // A file that cannot be parsed shows no scope, but a capture keeps it in the folder of its node.
     let is_of_a_node = subject.configuration.is_some_and(|file| file.scope.is_none() && file.node.is_some());
-    if scene.is_draft || scene.cluster.is_none() && !is_of_a_node {
+    if scene.is_draft && !scene.is_derived || scene.cluster.is_none() && !is_of_a_node {
         return false;
     }
     let Some(place) = finding.span() else { return true };

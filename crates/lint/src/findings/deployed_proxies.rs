@@ -44,10 +44,16 @@ const FOR_ANY_NODES: [&str; 3] = ["PTL752", "PTL753", "PTL762"];
 /// The rule on a line for which HAProxy may refuse its file.
 const REFUSED_FILE: &str = "PTL499";
 
+/// The rule on a proxy that leads to none of the nodes.
+const NO_MEMBER: &str = "PTL764";
+
 /// What a rule finds in these proxies; `None` if it applies to none.
 pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -> Option<Vec<Problem>> {
     if rule.code() == REFUSED_FILE && !proxies.is_empty() {
         return Some(proxies.iter().filter_map(|(proxy, subject)| refused_line(rule, proxy, subject)).collect());
+    }
+    if rule.code() == NO_MEMBER && !proxies.is_empty() {
+        return Some(proxies.iter().filter_map(|(proxy, subject)| missed_nodes(rule, proxy, subject)).collect());
     }
     let (_, highest, fault) = RULES.iter().find(|(code, ..)| !proxies.is_empty() && *code == rule.code())?;
     let (page, function) = (rule.page(), rule.function()?);
@@ -76,6 +82,14 @@ pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -
         }
     }
     found
+}
+
+fn missed_nodes(rule: &Rule, proxy: &DeployedProxy<'_>, subject: &Subject<'_>) -> Option<Problem> {
+    let scope = proxy.first_node?.scope.as_deref()?;
+    let values = extended(&subject.values, [("nodes", proxy.missed_nodes.clone()?), ("scope", scope.into())]);
+    let backend = serde_json::to_value(proxy.file.backends.iter().find(|it| !it.servers.is_empty())?).ok()?;
+    let finding = finding(rule, Some(subject), &values, proxy.labels(&backend, None));
+    Some(declarations::problem(rule, subject, &values, vec![proxy.source.name.clone()], finding))
 }
 
 fn refused_line(rule: &Rule, proxy: &DeployedProxy<'_>, subject: &Subject<'_>) -> Option<Problem> {

@@ -3,6 +3,7 @@
 use patrolint_answer::phrase::listed;
 use patrolint_decision::sketch::ClusterSketch;
 use patrolint_evidence::snapshot::ClusterSnapshot;
+use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::{Label, Problem};
 use patrolint_model::severity::Severity;
 use patrolint_model::traits::Trait;
@@ -24,7 +25,7 @@ pub(super) fn judge(rules: &[Rule], outline: &Outline<'_>, tally: &mut Tally) {
         findings
             .retain(|(index, _)| !rules[*index].page().follows.iter().any(|it| found_in_files.contains(&it.as_ref())));
         for (_, finding) in &mut findings {
-            move_to_files(finding, &sketch);
+            move_to_files(finding, &sketch, outline.is_self_contained());
         }
         tally.checked.extend(checked);
         tally.findings.extend(findings);
@@ -62,9 +63,12 @@ fn judge_cluster(
 }
 
 /// Makes it a finding in the files, which names what it assumes.
-fn move_to_files(finding: &mut Problem, sketch: &ClusterSketch) {
-    // The running cluster can have more members, and its dynamic configuration can have been edited.
-    finding.severity = finding.severity.min(Severity::Warning);
+fn move_to_files(finding: &mut Problem, sketch: &ClusterSketch, is_self_contained: bool) {
+    // Any other cluster can have more members, and its dynamic configuration can have been edited.
+    let stops_writes = finding.voids.drain(..).any(|(guarantee, _)| guarantee == Guarantee::Writes);
+    if !(is_self_contained && (stops_writes || finding.has(Trait::StopsBootstrap))) {
+        finding.severity = finding.severity.min(Severity::Warning);
+    }
     (finding.cluster, finding.is_in_file, finding.is_error, finding.is_transient) = (None, true, false, false);
     // Nearly every release has bugs that wait for an event, and no line of a repository is at fault for them.
     if finding.latent_in.is_some() {

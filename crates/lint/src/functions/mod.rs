@@ -23,6 +23,7 @@ mod services;
 mod standby;
 mod tags;
 mod timing;
+mod unread_values;
 mod versions;
 mod yaml;
 
@@ -198,6 +199,7 @@ const FUNCTIONS: &[(&str, Function)] = &[
     ("unknown_variables", environment::unknown_variables),
     ("unparsable_variables", environment::unparsable_variables),
     ("unreachable_listeners", schema::placement::unreachable_listeners),
+    ("unread_values", unread_values::unread_values),
     ("unreadable_integers", schema::settings::unreadable_integers),
     ("unreadable_standby_name", failover::unreadable_standby_name),
     ("unrecognised_modes", schema::settings::unrecognised_modes),

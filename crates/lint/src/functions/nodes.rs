@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use patrolint_evidence::snapshot::LocalConfiguration;
+use patrolint_formats::path::directory;
 use patrolint_model::cluster::slot_name_from_member_name;
 use patrolint_model::config::effective::{Controlled, Environment, Layer, Origin};
 use patrolint_model::config::schema::{DCS_SECTIONS, Document};
@@ -239,6 +240,8 @@ struct ClusterOfFiles<'a> {
     /// The scope without separators, in lower case.
     bare_scope: String,
     first: NodeFile<'a>,
+    /// The folder of the first file without the node's name, so that the folders `db1` and `db2` are one.
+    folder: String,
     names: BTreeSet<&'a str>,
     endpoints: BTreeSet<String>,
 }
@@ -270,7 +273,7 @@ pub(crate) fn almost_one_cluster(subject: &Subject<'_>) -> Hits {
     }
     let several = Vec::from_iter(clusters.iter().filter(|it| 1 < it.names.len()).take(MAX_NAMESAKES));
     for lone in clusters.iter().filter(|it| it.names.len() == 1) {
-        let meant = several.iter().find(|it| lone.may_be_typo_of(it));
+        let meant = several.iter().find(|it| lone.may_be_typo_of(it) || lone.is_numbered_among(it));
         hits.extend(meant.map(|it| two_clusters(subject.scene, [it, lone], "scope").with("is_typo", true)));
     }
     Ok(bounded(hits, left_out, "clusters"))
@@ -288,6 +291,22 @@ impl ClusterOfFiles<'_> {
     /// What two have in common that may be one. Names such as `etcd1` lead elsewhere in the network of another file's containers.
     fn likeness(&self) -> (&str, Option<SourceId>) {
         (&self.bare_scope, self.first.configuration.cluster)
+    }
+
+    /// Whether its node is deployed and numbered with those of the other cluster, as `db2` is with `db1` and `db3`.
+    fn is_numbered_among(&self, other: &Self) -> bool {
+        let series = |name: &str| name.replace(|letter: char| letter.is_ascii_digit(), "");
+        let is_standby = self.first.document.at(&["bootstrap", "dcs", "standby_cluster"]).is_some();
+        self.namespace == other.namespace
+            && self.bare_scope != other.bare_scope
+            && self.first.configuration.cluster == other.first.configuration.cluster
+            && (self.first.configuration.cluster.is_some() || self.folder == other.folder)
+            && !is_standby
+            && self.names.is_disjoint(&other.names)
+            && !self.endpoints.is_disjoint(&other.endpoints)
+            && other.names.iter().all(|name| series(name) == series(self.first.name))
+            // In `shard1-1` and `shard2-1`, a number is that of the cluster.
+            && !self.first.name.contains(self.scope)
     }
 
     /// Whether its node would belong to the other cluster but for one letter of the scope. Numbers and single letters, as in `shop-a`,
@@ -317,7 +336,9 @@ fn clusters<'a>(scene: &Scene<'a>) -> Vec<ClusterOfFiles<'a>> {
         let cluster = clusters.entry((scope, namespace.clone(), file.configuration.cluster)).or_insert_with(|| {
             let bare_scope = scope.to_lowercase().chars().filter(|letter| letter.is_alphanumeric()).collect();
             let (names, endpoints) = (BTreeSet::new(), BTreeSet::new());
-            ClusterOfFiles { scope, namespace, bare_scope, first: file, names, endpoints }
+            let path = &scene.snapshot.sources.get(file.configuration.source).name;
+            let folder = directory(path).replace(file.name, "");
+            ClusterOfFiles { scope, namespace, bare_scope, first: file, folder, names, endpoints }
         });
         cluster.names.insert(name);
         cluster.endpoints.extend(endpoints);

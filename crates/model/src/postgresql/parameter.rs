@@ -109,6 +109,11 @@ impl Parameter {
         &rest[..rest.iter().take_while(|parameter| parameter.name.eq_ignore_ascii_case(name)).count()]
     }
 
+    /// Whether any major has a parameter whose name begins with this text.
+    pub fn has_name_beginning_with(prefix: &str) -> bool {
+        PARAMETERS.iter().any(|it| it.name.get(..prefix.len()).is_some_and(|start| start.eq_ignore_ascii_case(prefix)))
+    }
+
     /// The parameter in the known major that is nearest to a version. For a statement about that version, ask
     /// [`Server`](crate::postgresql::server::Server).
     pub fn find(name: &str, version: PostgresVersion) -> Option<&'static Self> {

@@ -78,6 +78,13 @@ impl Origins {
         (origin.is_verbatim && is_inside).then(|| (origin.source, origin.part(range.clone()).written))
     }
 
+    /// Whether an expression of the template has printed nothing within a range.
+    pub fn has_empty_value(&self, range: &Range<usize>) -> bool {
+        self.touching(range).array_windows().any(|[one, next]| {
+            one.is_template && next.is_template && one.source == next.source && one.written.end != next.written.start
+        })
+    }
+
     /// The whole text that the expression behind a range has printed.
     pub(super) fn printed_around(&self, range: &Range<usize>) -> Option<Range<usize>> {
         let [origin] = self.touching(range) else { return None };
@@ -90,7 +97,7 @@ impl Origins {
     }
 
     /// The origins that overlap a range. An empty range, such as a missing value, belongs to the text before it.
-    fn touching(&self, range: &Range<usize>) -> &[Origin] {
+    pub fn touching(&self, range: &Range<usize>) -> &[Origin] {
         let start = if range.is_empty() { range.start.saturating_sub(1) } else { range.start };
         let first = self.0.partition_point(|origin| origin.rendered.end <= start);
         let end = self.0.partition_point(|origin| origin.rendered.start < range.end.max(1));

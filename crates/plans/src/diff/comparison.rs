@@ -10,8 +10,9 @@ use patrolint_evidence::snapshot::node::Given;
 use patrolint_evidence::snapshot::overlay::Overlaid;
 use patrolint_evidence::snapshot::{ClusterSnapshot, Snapshot};
 use patrolint_lint::analysis::{Analysis, AnalysisError};
-use patrolint_lint::findings::check;
+use patrolint_lint::findings::check_and_count;
 use patrolint_lint::findings::comparison::compare;
+use patrolint_lint::settings::Settings;
 use patrolint_model::guarantee::Guarantee;
 use patrolint_model::problem::VoidedGuarantee;
 use patrolint_model::unknown::{Unknown, UnknownKind};
@@ -29,17 +30,20 @@ use crate::script::deployment::Deployment;
 pub type SnapshotLoader = fn(Snapshot, Given) -> Analysis;
 
 /// `names` is what the user calls the two sides, and `edit` the arguments of `patronictl edit-config`, if they are known.
-pub fn compared(
-    analysis: &Analysis,
+///
+/// The first side is checked with the settings of its analysis, and the second one with `settings`.
+pub fn compared<'a>(
+    analysis: &'a Analysis,
     names: [String; 2],
-    mut after: Overlaid,
+    (mut after, settings): (Overlaid, &Settings),
     edit: Option<String>,
     load: SnapshotLoader,
-) -> Report<'_> {
+) -> Report<'a> {
     let (before, registry) = (analysis.snapshot(), analysis.registry());
     let cluster = cluster_changes(before, &after, analysis.given);
     cluster.settle(&mut after);
     let (mut rollout, mut state_changes) = (Rollout { edit, ..Rollout::default() }, Vec::new());
+    let mut edits = Vec::new();
     match cluster.state {
         // The second capture shows the result itself.
         Some(index) if after.has_state => {
@@ -57,10 +61,11 @@ pub fn compared(
             rollout.blockers = changed.voided().iter().filter(|it| would_lose(analysis, it)).cloned().collect();
             plan_restarts(&changed, &after.snapshot.clusters[index], &cluster, &mut rollout);
         }
-        None if after.is_checkout => state_changes = other_changes(before, &after),
+        None if after.is_checkout => (state_changes, edits) = other_changes(before, &after).into_iter().unzip(),
         None => {}
     }
-    let [old, new] = [before, &after.snapshot].map(|snapshot| check(registry, snapshot, analysis.given));
+    let [old, new] = [(before, analysis.settings()), (&after.snapshot, settings)]
+        .map(|(snapshot, settings)| check_and_count(registry, snapshot, analysis.given, settings).0);
     let findings = compare((before, &old), (&after.snapshot, &new));
     Report {
         steps: steps(&cluster),
@@ -71,6 +76,7 @@ pub fn compared(
         findings,
         rollout,
         state_changes,
+        edits,
         changed_files: None,
     }
 }
@@ -140,5 +146,5 @@ pub fn diff_of<'a>(
 ) -> Result<Report<'a>, AnalysisError> {
     let names = ["the first input", "the second input"].map(str::to_owned);
     let after = analysis.snapshot().overlaid(newer.snapshot()).map_err(AnalysisError::overlay)?;
-    Ok(compared(analysis, names, after, None, load))
+    Ok(compared(analysis, names, (after, analysis.settings()), None, load))
 }

@@ -8,16 +8,19 @@ use patrolint_evidence::snapshot::checkout::{ClusterName, EVERY_NODE, node_name,
 use patrolint_evidence::snapshot::overlay::Overlaid;
 use patrolint_evidence::snapshot::pins::Pinned;
 use patrolint_lint::findings::comparison::unparsed_files;
+use patrolint_model::syntax::tree::Span;
 use patrolint_repositories::services::{ListedSetting, SettingValue};
 
-/// What changes and is no setting of Patroni.
-pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
+use crate::diff::edits::Edit;
+
+/// What changes and is no setting of Patroni, each with the edit behind it.
+pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<(StateChange, Option<Edit>)> {
     let newer = &after.snapshot;
     // Nodes and services would seem to come or go with a file that does not parse.
     if !unparsed_files(before, newer).is_empty() || !unparsed_files(newer, before).is_empty() {
         return Vec::new();
     }
-    let mut found = changed_nodes(before, after);
+    let mut found = Vec::new();
     for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
         let Some(index) = replaced else { continue };
         found.extend(changed_versions(
@@ -34,10 +37,11 @@ pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<StateCha
         found.extend(changed_versions(&name, old.pinned, new.0.pinned));
     }
     found.extend(changed_access(before, newer));
+    let mut found = [changed_nodes(before, after), Vec::from_iter(found.into_iter().map(|it| (it, None)))].concat();
     found.extend(changed_services(before, newer));
-    found.sort_by(|one, other| one.place.cmp(&other.place));
+    found.sort_by(|(one, _), (other, _)| one.place.cmp(&other.place));
     let mut seen = BTreeSet::new();
-    found.retain(|it| seen.insert((it.place.clone(), it.key.clone(), it.before.clone(), it.after.clone())));
+    found.retain(|(it, _)| seen.insert((it.place.clone(), it.key.clone(), it.before.clone(), it.after.clone())));
     found
 }
 
@@ -53,7 +57,7 @@ fn changed_versions(cluster: &ClusterName, old: Pinned, new: Pinned) -> impl Ite
 }
 
 /// The nodes and the resources that only one checkout has.
-fn changed_nodes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
+fn changed_nodes(before: &Snapshot, after: &Overlaid) -> Vec<(StateChange, Option<Edit>)> {
     let newer = &after.snapshot;
     let mut nodes: BTreeMap<ClusterName, [BTreeSet<String>; 2]> = BTreeMap::new();
     for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
@@ -72,7 +76,7 @@ fn changed_nodes(before: &Snapshot, after: &Overlaid) -> Vec<StateChange> {
     }
     let changed = nodes.into_iter().filter_map(|(cluster, sides)| {
         let [old, new] = sides.map(|names| (!names.is_empty()).then(|| Vec::from_iter(names).join(", ")));
-        change(&cluster, "nodes", old, new)
+        Some((change(&cluster, "nodes", old, new)?, cluster.file.map(|file| Edit { file, line: None })))
     });
     changed.collect()
 }
@@ -104,32 +108,37 @@ fn changed_access(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
 }
 
 /// The settings of etcd, the proxies and the containers. A service that only one checkout has is one change.
-fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<StateChange> {
-    type Settings = BTreeMap<String, Option<SettingValue>>;
+fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<(StateChange, Option<Edit>)> {
+    type Settings = BTreeMap<String, (Option<SettingValue>, Span)>;
     let mut services: BTreeMap<_, [Settings; 2]> = BTreeMap::new();
     for (side, snapshot) in [before, after].into_iter().enumerate() {
-        for ListedSetting { site, host, service, key, value } in snapshot.services.settings() {
+        for ListedSetting { site, host, service, key, value, span } in snapshot.services.settings() {
             let [site, host] = [&site, &host].map(|name| snapshot.checkout.relative(name).to_owned());
-            services.entry((site, service.name(), host)).or_default()[side].insert(key, value);
+            services.entry((site, service.name(), host)).or_default()[side].insert(key, (value, span));
         }
     }
-    let mut hosts: BTreeMap<_, Vec<&str>> = BTreeMap::new();
+    let mut hosts: BTreeMap<_, (Vec<&str>, Option<Edit>)> = BTreeMap::new();
     for ((site, program, host), sides @ [old, new]) in &services {
-        let mut add = |key: &str, values| hosts.entry((site, program, key.to_owned(), values)).or_default().push(host);
+        let mut add = |key: &str, values, edit| {
+            hosts.entry((site, program, key.to_owned(), values)).or_insert((Vec::new(), edit)).0.push(host);
+        };
         if old.is_empty() || new.is_empty() {
-            add("its settings", sides.each_ref().map(|side| Some(if side.is_empty() { "not found" } else { "found" })));
+            let values = sides.each_ref().map(|side| Some(if side.is_empty() { "not found" } else { "found" }));
+            add("its settings", values, None);
             continue;
         }
-        for key in
-            BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter(|key| old.get(*key) != new.get(*key))
-        {
-            add(key, sides.each_ref().map(|side| Some(side.get(key)?.as_ref().map_or("unknown", SettingValue::shown))));
+        let differs = |key: &&String| old.get(*key).map(|it| &it.0) != new.get(*key).map(|it| &it.0);
+        for key in BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter(differs) {
+            let values =
+                sides.each_ref().map(|side| Some(side.get(key)?.0.as_ref().map_or("unknown", SettingValue::shown)));
+            let [old_span, new_span] = sides.each_ref().map(|side| side.get(key).map(|it| it.1));
+            add(key, values, Edit::between((before, old_span), (after, new_span)));
         }
     }
-    let changes = hosts.into_iter().map(|((site, program, key, values), hosts)| {
+    let changes = hosts.into_iter().map(|((site, program, key, values), (hosts, edit))| {
         let [before, after] = values.map(|value: Option<&str>| value.map(str::to_owned));
         let site = if site.is_empty() { String::new() } else { format!(" in {site}") };
-        StateChange { place: format!("{program} on {}{site}", hosts.join(", ")), key, before, after }
+        (StateChange { place: format!("{program} on {}{site}", hosts.join(", ")), key, before, after }, edit)
     });
     changes.collect()
 }

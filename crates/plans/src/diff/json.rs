@@ -42,7 +42,7 @@ pub struct Document<'a> {
     changes: Vec<ChangeDocument<'a>>,
     /// What else differs between two captures. The place is a member or a program, or empty for the DCS.
     state_changes: &'a [StateChange],
-    /// Of two directories: the changed files that may reach a service, and in which no reported change is written.
+    /// Of two directories: the changed files that bear on a cluster, and in which no reported change is written.
     other_files: Vec<&'a str>,
     replication: ReplicationDocument,
     findings: FindingsDocument<'a>,

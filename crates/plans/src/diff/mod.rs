@@ -2,6 +2,7 @@
 
 pub mod comparison;
 mod deployment;
+mod edits;
 mod identity;
 pub mod json;
 mod repository;
@@ -30,6 +31,7 @@ use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::source_map::SourceMap;
 
+use crate::diff::edits::Edit;
 use crate::diff::rollout::Rollout;
 
 /// Everything that `patrolint diff` reports.
@@ -51,7 +53,9 @@ pub struct Report<'a> {
     pub rollout: Rollout,
     /// What else differs, if both inputs are captures or checkouts.
     pub(crate) state_changes: Vec<StateChange>,
-    /// The files that differ and may reach a service, if two directories were compared.
+    /// Between two checkouts, the edit behind each of these, if it is known.
+    pub(crate) edits: Vec<Option<Edit>>,
+    /// The files that differ where they bear on a cluster, if two directories were compared.
     pub(crate) changed_files: Option<Vec<String>>,
 }
 

@@ -7,7 +7,6 @@ use patrolint_decision::change::cluster::NodeChanges;
 use patrolint_decision::change::{Change, Effect, Place};
 use patrolint_evidence::coverage::{Coverage, Withdrawal};
 use patrolint_evidence::premises::Premise;
-use patrolint_evidence::snapshot::Snapshot;
 use patrolint_evidence::snapshot::checkout::{ClusterName, EVERY_NODE};
 use patrolint_model::config::effective::Origin;
 use patrolint_model::syntax::shell::quoted;
@@ -18,12 +17,9 @@ use crate::diff::Report;
 use crate::diff::rollout::{WordedStep, operator_action};
 
 impl Report<'_> {
-    /// Notes the files that differ. Those count that an evaluation has read, or that may reach a service in another way.
+    /// Notes the files that differ where they bear on a cluster.
     pub fn account_for(&mut self, files: Vec<ChangedFile>) {
-        let sides = [self.before, &self.after.snapshot];
-        let used = BTreeSet::from_iter(sides.into_iter().flat_map(used_files));
-        let relevant = files.iter().filter(|file| file.may_reach_a_service || used.contains(file.path.as_str()));
-        self.changed_files = Some(relevant.map(|file| file.path.clone()).collect());
+        self.changed_files = Some(files.iter().map(|file| file.path.clone()).collect());
         let emptied = files.into_iter().filter(|file| file.is_in_after && self.has_lost_its_configuration(&file.path));
         let reason = "it held a configuration of Patroni before the change, but patrolint finds none in it now";
         let gaps = Vec::from_iter(emptied.map(|file| Unknown::new(file.path, UnknownKind::NotChecked, reason)));
@@ -69,9 +65,19 @@ impl Report<'_> {
             && self.cluster.nodes.iter().all(|node| node.changes.is_empty())
     }
 
+    /// Whether the change has nothing to do with the clusters, so that one line says all.
+    pub fn is_unrelated(&self) -> bool {
+        self.has_same_files() && self.findings.appeared.is_empty() && self.findings.vanished.is_empty()
+    }
+
     /// The changed files in which no reported change is written.
     pub(super) fn other_files(&self) -> Vec<&str> {
         let mut explained = BTreeSet::from_iter(self.state_changes.iter().map(|change| change.place.as_str()));
+        explained.extend(self.edits.iter().flatten().map(|edit| edit.file.as_str()));
+        for (side, other) in [(self.before, &self.after.snapshot), (&self.after.snapshot, self.before)] {
+            let moved = side.pins.iter().filter(|pin| other.pins.iter().all(|it| it.version != pin.version));
+            explained.extend(moved.map(|pin| side.checkout.relative(&pin.file)));
+        }
         for change in self.cluster.nodes.iter().flat_map(|node| &node.changes) {
             for (origin, snapshot) in [(&change.from, self.before), (&change.to, &self.after.snapshot)] {
                 if let Some(Origin::Written { span, .. }) = origin {
@@ -103,13 +109,6 @@ impl Report<'_> {
         }
         steps
     }
-}
-
-fn used_files(snapshot: &Snapshot) -> impl Iterator<Item = &str> {
-    let read = snapshot.read.iter().map(|file| snapshot.sources.file_of(&file.name).0);
-    let unusable = snapshot.problems.iter().map(|problem| problem.name.as_str());
-    let sources = snapshot.sources.iter().map(|(_, source)| source.name.as_str());
-    read.chain(unusable).chain(sources).map(|name| snapshot.checkout.relative(name))
 }
 
 fn steps_of_cluster(cluster: &ClusterName, nodes: &[&NodeChanges]) -> Vec<WordedStep> {

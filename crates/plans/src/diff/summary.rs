@@ -41,21 +41,23 @@ pub(crate) fn add(report: &Report<'_>, rows: &[Row<'_>], detail: Detail, out: &m
     let tone = match &first {
         Some((it, _)) if it.is_loss() => Tone::Bad,
         _ if report.reaches(Severity::Error) => Tone::Bad,
-        _ if restarts => Tone::Open,
+        _ if restarts || report.after.is_checkout && report.reaches(Severity::Warning) => Tone::Open,
         _ => Tone::Good,
     };
     let needs = (!report.is_no_go()).then(|| needs(report, rows));
-    let sentences = hazards
-        .iter()
-        .map(|it| it.headline.clone())
+    let lead = first_new_finding(report).filter(|_| report.after.is_checkout);
+    let count_of_findings = new_findings(report).filter(|_| lead.is_none());
+    let sentences = lead
+        .into_iter()
+        .chain(hazards.iter().map(|it| it.headline.clone()))
         .chain(blocker(report).filter(|_| hazards.is_empty()))
         .chain(first.map(|(_, text)| text))
         .chain(needs)
-        .chain(new_findings(report));
+        .chain(count_of_findings);
     let word = if report.is_no_go() {
         report.answer().assess(None).cell()
     } else {
-        match (rows.len() + report.state_changes.len(), report.other_files().len()) {
+        match (report.change_count(), report.other_files().len()) {
             (0, files @ 1..) => Tone::Open.of(format!("{} CHANGED", counted(files, "file").to_uppercase())),
             (changes, _) => count(changes, tone),
         }
@@ -153,7 +155,9 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
         }
         _ if rows.is_empty() && !report.other_files().is_empty() => sentences
             .push("The settings that patrolint evaluates stay the same, so review the change yourself.".to_owned()),
-        _ if report.has_same_files() => sentences.push("No file that bears on a cluster has changed.".to_owned()),
+        _ if report.has_same_files() => {
+            sentences.push("Nothing that patrolint reads for a cluster has changed.".to_owned())
+        }
         _ if rows.is_empty() && !report.state_changes.is_empty() => {
             sentences.push("The cluster has changed, but not Patroni's configuration.".to_owned())
         }
@@ -168,20 +172,28 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     sentences.join(" ")
 }
 
+/// The gravest mistake that a change brings, with the number of all.
+fn first_new_finding(report: &Report<'_>) -> Option<String> {
+    let (counts, first) = (counts_of_new_findings(report)?, report.findings.appeared.first()?);
+    let mut serious = report.findings.appeared.iter().filter(|it| Severity::Warning <= it.severity);
+    let link = if serious.all(|it| it.message == first.message) { ":" } else { ". The first is that" };
+    Some(format!("This adds {counts}{link} {} ({}).", first.message, first.code))
+}
+
 fn new_findings(report: &Report<'_>) -> Option<String> {
+    let lead = if report.after.has_state { "That has introduced" } else { "It would introduce" };
+    Some(format!("{lead} {}.", counts_of_new_findings(report)?))
+}
+
+/// `1 error and 2 warnings`
+fn counts_of_new_findings(report: &Report<'_>) -> Option<String> {
     let appeared = grouped(&report.findings.appeared, &report.after.snapshot.sources);
     let counts = [Severity::Error, Severity::Warning].into_iter().filter_map(|severity| {
         let count = appeared.iter().filter(|(finding, _)| finding.severity == severity).count();
         (count > 0).then(|| counted(count, severity.name()))
     });
     let counts: Vec<String> = counts.collect();
-    (!counts.is_empty()).then(|| {
-        format!(
-            "{} {}.",
-            if report.after.has_state { "That has introduced" } else { "It would introduce" },
-            listed(&counts)
-        )
-    })
+    (!counts.is_empty()).then(|| listed(&counts))
 }
 
 fn add_refusal(report: &Report<'_>, detail: Detail, out: &mut Document<'_>) {

@@ -31,6 +31,10 @@ const MAXIMUM_NAME: usize = 44;
 const MAXIMUM_PLACES: usize = 4;
 /// Of a list, so many items that come or go are shown.
 const MAXIMUM_ITEMS: usize = 6;
+/// A change that more clusters share is shown once.
+const MAXIMUM_CLUSTERS: usize = 2;
+/// Of the steps for several clusters, so many are shown.
+const MAXIMUM_STEPS: usize = 7;
 /// So many changed facts of one member are shown.
 const MAXIMUM_STATE_CHANGES: usize = 12;
 
@@ -40,14 +44,20 @@ pub fn document(report: &Report<'_>, detail: Detail) -> Document<'static> {
     let mut text = Text { report, rows, clusters, is_full: detail == Detail::Full, out: Document::default() };
     text.out.titles = (2, 13);
     summary::add(report, &text.rows, detail, &mut text.out);
-    if detail == Detail::Brief {
+    if detail == Detail::Brief || detail == Detail::Usual && report.is_unrelated() {
         return text.out;
+    }
+    let leads_with_findings = report.after.is_checkout && report.reaches(Severity::Warning);
+    if leads_with_findings {
+        text.findings();
     }
     text.changes();
     text.state_changes();
     text.other_files();
     text.transition();
-    text.findings();
+    if !leads_with_findings {
+        text.findings();
+    }
     text.steps();
     text.remarks();
     text.out
@@ -103,7 +113,6 @@ impl Text<'_, '_> {
         let width = self.rows.iter().map(|row| row.change.path.join(".").width()).max().unwrap_or(0);
         for (row, cluster) in self.rows.iter().zip(&self.clusters) {
             let name = printable(&row.change.path.join(".")).into_owned();
-            let padding = " ".repeat(width.min(MAXIMUM_NAME).saturating_sub(name.width()));
             let mut places = places(row, self.report);
             let most = if self.is_full { places.len() } else { MAXIMUM_PLACES };
             let more = places.len().saturating_sub(most);
@@ -135,13 +144,22 @@ impl Text<'_, '_> {
                 text.push_str(if matches!(row.change.after, Some(Value::Sequence(_))) { "\n" } else { " " });
                 text.push_str(&format!("({})", notes.join("; ")));
             }
-            let line = ([Tone::Code.of(name), Cell::new(padding + "  ")], text);
-            lines.push((head(row, *cluster), line));
+            lines.push((head(row, *cluster), name, text));
         }
+        // One edit of a template changes every cluster in the same way.
+        let lines = grouped_by(lines, |((what, nodes), name, text)| ((what, name, text), nodes));
+        let lines = lines.into_iter().flat_map(|((what, name, text), mut heads)| {
+            if !self.is_full && self.report.has_several_clusters() && MAXIMUM_CLUSTERS < heads.len() {
+                heads = vec![format!("{}; {}", heads[0], counted(heads.len() - 1, "more cluster"))];
+            }
+            heads.into_iter().map(move |nodes| ((what.clone(), nodes), (name.clone(), text.clone())))
+        });
         for ((what, nodes), lines) in grouped_by(lines, |line| line) {
             self.out.gap();
             self.out.line(Role::Heading, 2, [Tone::Bold.of(what), Cell::new(" ")], Some(4), format!("({nodes})"));
             for (name, text) in lines {
+                let padding = " ".repeat(width.min(MAXIMUM_NAME).saturating_sub(name.width()));
+                let name = [Tone::Code.of(name), Cell::new(padding + "  ")];
                 self.out.line(Role::Paragraph, 4, name, Some(6 + width.min(MAXIMUM_NAME)), text);
             }
         }
@@ -315,6 +333,10 @@ impl Text<'_, '_> {
         let mut steps = if report.is_refused() { Vec::new() } else { report.worded_steps() };
         if report.is_no_go() {
             advice.extend(steps.drain(..).map(|(text, _)| text));
+        }
+        if !self.is_full && report.has_several_clusters() && MAXIMUM_STEPS < steps.len() {
+            let more = steps.split_off(MAXIMUM_STEPS).len();
+            steps.push((format!("Go on with {}, which -v shows.", counted(more, "more step")), None));
         }
         if !advice.is_empty() {
             self.out.gap();

@@ -110,6 +110,7 @@ pub(crate) fn reason(reason: &Reason, sources: &SourceMap) -> String {
     match reason {
         Reason::Unused(because) => configuration::because(because, sources, ""),
         Reason::UnknownKey => "patrolint knows no Patroni version that reads this key".to_owned(),
+        Reason::Misplaced => "Patroni reads this key only in another section".to_owned(),
         Reason::OtherReleases(releases) => {
             format!("this Patroni version does not read it ({})", releases_text(releases))
         }

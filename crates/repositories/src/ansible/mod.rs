@@ -12,11 +12,13 @@ mod jinja;
 mod output;
 mod play;
 mod project;
+mod reach;
 mod repository;
 mod service_files;
 mod task;
 mod templar;
-mod variable_file;
+mod unread_variables;
+pub(crate) mod variable_file;
 mod variables;
 
 use std::sync::Arc;
@@ -34,7 +36,9 @@ pub fn evaluate(files: &[RawFile]) -> Evaluation {
     let writes_files =
         |file: &RawFile| contains(file, "dest") && (contains(file, "template") || contains(file, "content"));
     let is_of_ansible = |file: &RawFile| file.name.contains("defaults/main") || writes_files(file);
-    if !files.iter().filter(is_yaml).any(is_of_ansible) || !files.iter().any(|file| contains(file, "restapi")) {
+    let may_configure =
+        |file: &RawFile| contains(file, "restapi") || file.is_withheld() && file.name.contains("patroni");
+    if !files.iter().filter(is_yaml).any(is_of_ansible) || !files.iter().any(may_configure) {
         return Evaluation::default();
     }
     // Molecule has playbooks and inventories of its own, which deploy nothing.

@@ -56,6 +56,17 @@ pub(super) struct TemplateText<'a> {
     pub within: Option<Range<usize>>,
 }
 
+impl TemplateText<'_> {
+    /// Whether it prints Patroni's whole configuration from a dictionary, so that it cannot be read without being rendered.
+    pub fn computes_configuration(&self, destination: &str) -> bool {
+        let is_of_patroni = ["/patroni.y", "/patroni/config.y"].iter().any(|name| destination.contains(name));
+        let has_section = ["'restapi':", "\"restapi\":"].iter().any(|key| self.text.contains(key));
+        self.text.contains("{{")
+            && !is_configuration(self.text)
+            && (has_section || is_of_patroni && !self.text.contains(':'))
+    }
+}
+
 impl OutputKind {
     /// What a task may write to this path from this text. Only the rendered text shows whether it is a configuration.
     pub fn of(destination: &str, template: &TemplateText<'_>) -> Option<Self> {

@@ -14,13 +14,17 @@ use patrolint_formats::path::{directory, file_name};
 use patrolint_model::syntax::tree::Node;
 
 use crate::ansible::hosts::Hosts;
-use crate::ansible::inventory::{Inventory, is_inventory};
+use crate::ansible::inventory::{Inventory, has_name_of_inventory, is_inventory};
 use crate::ansible::output::is_configuration;
 use crate::ansible::play::{Output, Run, host_pattern, imported_by};
-use crate::ansible::repository::{Repository, shared_depth};
+use crate::ansible::reach::ClusterFiles;
+use crate::ansible::repository::{Repository, is_of_variables, shared_depth};
 use crate::ansible::templar::Templar;
+use crate::ansible::unread_variables::unread_variables;
 use crate::rendering::{Evaluation, RenderedFile, Rendering};
 use crate::{RECURSIVE, checked_without};
+
+const INVENTORY: &str = "an inventory of Ansible";
 
 /// The Ansible projects of a repository, and what was rendered of them so far.
 pub(super) struct Projects<'a> {
@@ -66,7 +70,7 @@ impl<'a> Projects<'a> {
         projects.run_roles();
         let reason = "a template that no task of its role names; name it to have it read";
         let unused = unused.into_iter().map(|path| (path.to_owned(), reason)).collect();
-        Evaluation { unused, ..projects.finish(playbooks.first().copied()) }
+        Evaluation { unused, ..projects.finish(&playbooks) }
     }
 
     /// Whether a role writes another configuration, and nothing can lead it to this template.
@@ -93,6 +97,7 @@ impl<'a> Projects<'a> {
         let inventories: Vec<(&str, Inventory)> = found.map(|file| (file.0, Inventory::parse(&[file]))).collect();
         self.cut_inventories
             .extend(inventories.iter().filter(|(_, inventory)| inventory.is_cut).map(|(path, _)| *path));
+        self.note_withheld_inventories(playbooks);
         let mut idle = Vec::new();
         for playbook in playbooks {
             let mut has_written = false;
@@ -107,13 +112,24 @@ impl<'a> Projects<'a> {
                 let of_inventory = |file| RenderedFile { inventory: (*path).to_owned(), ..file };
                 self.service_files.extend(run.service_files.into_iter().map(of_inventory));
                 if self.add(path, run.outputs) {
-                    self.inputs.insert((*path).to_owned(), "an inventory of Ansible");
+                    self.inputs.insert((*path).to_owned(), INVENTORY);
                     has_written = true;
                 }
             }
             idle.extend((!has_written).then_some(playbook));
         }
         idle
+    }
+
+    /// Only its name and its place show that a file without content is an inventory.
+    fn note_withheld_inventories(&self, playbooks: &[&str]) {
+        let is_near_playbook = |path: &str| playbooks.iter().any(|it| path.starts_with(directory(directory(it))));
+        for (path, _) in self.repository.files().filter(|(_, text)| text.is_empty()) {
+            let has_form = is_of_variables(path) || path.ends_with(".ini");
+            if has_form && has_name_of_inventory(&path.to_ascii_lowercase()) == Some(true) && is_near_playbook(path) {
+                self.repository.note_needed(path);
+            }
+        }
     }
 
     /// Runs the idle playbooks for what is still pending, and the others with each `group_vars` whose inventory is generated.
@@ -227,12 +243,18 @@ impl<'a> Projects<'a> {
         true
     }
 
-    fn finish(self, playbook: Option<&str>) -> Evaluation {
+    fn finish(self, playbooks: &[&str]) -> Evaluation {
         let Self {
             repository, templar, mut renderings, service_files, inputs, absent, pending, cut_inventories, ..
         } = self;
-        let broken = repository.broken_files().filter(|_| !renderings.is_empty());
+        let is_withheld_template = |path: &str| {
+            path.contains("patroni") && repository.writers().any(|it| it == path) && repository.note_needed(path)
+        };
+        let broken = repository.broken_files().filter(|(path, _)| !renderings.is_empty() || is_withheld_template(path));
         let broken = broken.map(|(path, obstacle)| (path, checked_without(obstacle)));
+        let is_never_rendered =
+            |path: &&str| !pending.contains(path) && renderings.iter().all(|it| it.template != *path);
+        let not_rendered = repository.failed_files().filter(is_never_rendered).map(str::to_owned).collect();
         let unrendered = pending.into_iter().filter(|path| repository.role_around(path).is_some());
         let unrendered =
             unrendered.map(|path| (path, "it cannot be rendered, so it was checked without its variables".to_owned()));
@@ -240,6 +262,10 @@ impl<'a> Projects<'a> {
         let recursive = repository.files().filter(|(path, _)| !renderings.is_empty() && repository.is_recursive(path));
         unusable.extend(recursive.map(|(path, _)| (path.to_owned(), RECURSIVE.to_owned())));
         let encrypted = repository.encrypted_files().filter(|_| !renderings.is_empty()).map(str::to_owned).collect();
+        let cluster_files =
+            ClusterFiles::of(repository, &renderings, &service_files, inputs.keys().map(String::as_str));
+        let unread_values = unread_variables(repository, &cluster_files, |path| inputs.get(path) == Some(&INVENTORY));
+        let reach = cluster_files.reach();
         let mut inputs: BTreeMap<String, String> =
             inputs.into_iter().map(|(path, what)| (path, what.to_owned())).collect();
         // A unit or a container may set in the environment what the file lacks.
@@ -253,7 +279,8 @@ impl<'a> Projects<'a> {
             }
         }
         let reason = "its Ansible project is too large to be evaluated completely; check one inventory at a time";
-        let culprit = playbook.or(renderings.first().map(|it| it.template.as_str())).unwrap_or("the input");
+        let culprit =
+            playbooks.first().copied().or(renderings.first().map(|it| it.template.as_str())).unwrap_or("the input");
         let mut left_out = Vec::from_iter(templar.is_spent().then(|| (culprit.to_owned(), reason.to_owned())));
         if !renderings.is_empty() {
             let reason = "it has too many hosts, groups or variables; check an inventory with only the database hosts";
@@ -268,6 +295,9 @@ impl<'a> Projects<'a> {
             encrypted,
             absent: absent.into_iter().collect(),
             unused: Vec::new(),
+            not_rendered,
+            reach,
+            unread_values,
         }
     }
 }

@@ -28,6 +28,8 @@ pub(super) struct Repository {
     roles: BTreeSet<String>,
     /// The names of files of variables that were asked for and not found.
     absent: Mutex<BTreeSet<String>>,
+    /// Whether a playbook names a role that is not among the files.
+    has_foreign_role: AtomicBool,
 }
 
 struct File {
@@ -35,12 +37,16 @@ struct File {
     text: Arc<str>,
     /// Why Ansible, or patrolint, cannot load it as YAML, apart from its syntax.
     obstacle: Option<String>,
-    /// Whether any run has asked for its variables.
+    /// Whether any run has asked for it.
     is_needed: AtomicBool,
     tree: OnceLock<Option<Node>>,
     variables: OnceLock<Layer>,
     is_read_as_variables: AtomicBool,
     is_recursive: AtomicBool,
+    /// Whether it writes a file of the cluster, or is the template of one.
+    is_writer: AtomicBool,
+    /// Whether it was to yield Patroni's configuration, and could not be rendered.
+    has_failed: AtomicBool,
 }
 
 impl File {
@@ -50,7 +56,7 @@ impl File {
         let is_read = file.unread.is_none() && file.bytes.len() <= MAX_CONFIGURATION_BYTES;
         // A file that was not read still hides the defaults that it overrides.
         let may_hide_defaults = obstacle.is_some() && is_of_variables(&file.name);
-        if !is_read && !may_hide_defaults {
+        if !is_read && !may_hide_defaults && !file.is_withheld() {
             return None;
         }
         Some(Self {
@@ -61,6 +67,8 @@ impl File {
             variables: OnceLock::new(),
             is_read_as_variables: AtomicBool::new(false),
             is_recursive: AtomicBool::new(false),
+            is_writer: AtomicBool::new(false),
+            has_failed: AtomicBool::new(false),
         })
     }
 
@@ -81,7 +89,7 @@ impl Repository {
         let files: BTreeMap<String, File> =
             files.filter_map(|file| Some((file.name.clone(), File::of(file)?))).collect();
         let roles = files.keys().filter_map(|path| role_of(path)).map(str::to_owned).collect();
-        Self { files, roles, absent: Mutex::default() }
+        Self { files, roles, absent: Mutex::default(), has_foreign_role: AtomicBool::new(false) }
     }
 
     /// All paths with their texts, in order.
@@ -124,6 +132,37 @@ impl Repository {
         self.files.iter().filter(|(path, file)| file.is_loaded(path)).map(|(path, file)| (path.as_str(), file))
     }
 
+    /// Notes that Ansible loads a path. Returns whether patrolint cannot, because it was denied the file or a folder above it.
+    pub fn note_needed(&self, path: &str) -> bool {
+        let paths = std::iter::successors(Some(path), |path| path.rsplit_once('/').map(|(folder, _)| folder));
+        let unread =
+            paths.filter_map(|path| self.files.get(path)).find(|it| it.obstacle.is_some() && it.text.is_empty());
+        unread.inspect(|file| file.is_needed.store(true, Relaxed)).is_some()
+    }
+
+    /// Notes that a file of tasks writes a file of the cluster, or that a template yields one.
+    pub fn note_writer(&self, path: &str) {
+        self.files.get(path).inspect(|file| file.is_writer.store(true, Relaxed));
+    }
+
+    pub fn writers(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().filter(|(_, file)| file.is_writer.load(Relaxed)).map(|(path, _)| path.as_str())
+    }
+
+    /// Notes that a file was to yield Patroni's configuration, and could not be rendered.
+    pub fn note_failure(&self, path: &str) {
+        self.files.get(path).inspect(|file| file.has_failed.store(true, Relaxed));
+    }
+
+    pub fn failed_files(&self) -> impl Iterator<Item = &str> {
+        self.files.iter().filter(|(_, file)| file.has_failed.load(Relaxed)).map(|(path, _)| path.as_str())
+    }
+
+    /// Whether a role that is not among the files may read any variable.
+    pub fn has_foreign_role(&self) -> bool {
+        self.has_foreign_role.load(Relaxed)
+    }
+
     /// Notes that a file includes itself without end.
     pub fn note_recursion(&self, path: &str) {
         self.files.get(path).inspect(|file| file.is_recursive.store(true, Relaxed));
@@ -139,10 +178,11 @@ impl Repository {
         read.map(|(path, _)| path.as_str()).collect()
     }
 
-    /// Notes that there is no file of variables with this name, unless a part of the name is unknown.
-    pub fn note_absent(&self, name: &str) {
+    /// Notes that these folders have no file of variables with this name, unless a part of the name is unknown.
+    pub fn note_absent(&self, folders: &[String], name: &str) {
         if let Ok(mut absent) = self.absent.lock()
             && !name.contains(UNKNOWN)
+            && !Self::candidates(folders, ".", name).iter().any(|path| self.note_needed(path))
         {
             absent.insert(name.strip_prefix(ROOT).unwrap_or(name).to_owned());
         }
@@ -156,6 +196,7 @@ impl Repository {
     /// The variables of `folder/kind/name`, which is a file with any of the usual endings, or a folder.
     pub fn variables_of(&self, folder: &str, kind: &str, name: &str) -> Vec<Layer> {
         let Some(path) = joined(folder, &format!("{kind}/{name}")) else { return Vec::new() };
+        self.note_needed(&path);
         let mut paths: Vec<&str> = self.below(&path).filter(|path| is_of_variables(path)).collect();
         if paths.is_empty() {
             paths.extend(self.with_extension(&path));
@@ -210,13 +251,15 @@ impl Repository {
         let short = name.rsplit(['.', '/']).next().unwrap_or(name);
         // A local role often wraps the role of a collection that has the same name.
         let wrapper = self.role_around(from).filter(|_| name.contains('.') && !self.has_collection());
-        [name, short].into_iter().find_map(|name| {
+        let found = [name, short].into_iter().find_map(|name| {
             let has_name = |role: &&String| {
                 wrapper != Some(role.as_str())
                     && role.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('/'))
             };
             self.roles.iter().filter(has_name).rev().max_by_key(|role| shared_depth(from, role)).map(String::as_str)
-        })
+        });
+        self.has_foreign_role.fetch_or(found.is_none(), Relaxed);
+        found
     }
 
     /// Whether its own roles can have the names of a collection.

@@ -13,7 +13,7 @@ const VAULT_HEADER: &str = "$ANSIBLE_VAULT";
 ///
 /// A `!vault` value becomes a string that starts with `$ANSIBLE_VAULT`, and an `!unsafe` value an ordinary string.
 /// Returns `None` if the whole file is encrypted, or if Ansible cannot load it.
-pub(super) fn parse(text: &str) -> Option<Node> {
+pub(crate) fn parse(text: &str) -> Option<Node> {
     if is_encrypted(text) {
         return None;
     }

@@ -100,6 +100,15 @@ impl<'a> Kustomizations<'a> {
         self.texts.find(&joined(from.folder, path)?)
     }
 
+    /// The kustomizations that name the file at a path.
+    pub fn listing(&self, path: &str) -> impl Iterator<Item = &Kustomization<'a>> {
+        self.by_folder.values().filter(move |kustomization| {
+            let mut paths = Vec::new();
+            locations(&kustomization.tree, "", &mut paths);
+            paths.into_iter().any(|named| joined(kustomization.folder, named).is_some_and(|it| it == path))
+        })
+    }
+
     fn included<'s>(&'s self, from: &'s Kustomization<'a>) -> impl Iterator<Item = &'s Kustomization<'a>> {
         let paths = RESOURCES.iter().flat_map(|field| items(&from.tree, field));
         paths.filter_map(move |path| self.at(from, path.as_str()?))

@@ -11,6 +11,7 @@ mod objects;
 mod output;
 mod overlay;
 mod patches;
+mod read_values;
 mod references;
 mod release;
 mod settings;
@@ -34,9 +35,11 @@ use crate::charts::layerings::{Layering, layerings};
 use crate::charts::release::{Installer, Release};
 use crate::charts::texts::{Texts, mentions_patroni};
 use crate::charts::writer::{Traced, Writer};
+use crate::reach::Extent;
 use crate::render::{Job, Renderer};
 use crate::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
 use crate::tracing::Tracer;
+use crate::unread_values::UnreadValue;
 use crate::{Place, RECURSIVE, checked_without, obstacle};
 
 /// So many layerings and overlays are evaluated, and so large may their texts be together.
@@ -64,9 +67,11 @@ pub fn evaluate(
         }
         evaluator.add_release(&layering, installer.release(&layering));
     }
-    evaluator.add_overlays(&Kustomizations::of(&texts));
+    let kustomizations = Kustomizations::of(&texts);
+    evaluator.add_overlays(&kustomizations);
     let Results { mut evaluation, failures, of_charts, of_overlays, .. } = evaluator.results;
     evaluation.unusable.extend(unusable_files_of_charts(files, &texts, &charts));
+    evaluation.unusable.extend(withheld_files_of_overlays(files, &kustomizations));
     let input = |what: &str, file: &SourceId| (texts.path(*file).to_owned(), what.to_owned());
     evaluation.inputs.extend(of_charts.iter().map(|file| input("a template or values of a Helm chart", file)));
     evaluation.inputs.extend(of_overlays.difference(&of_charts).map(|file| input("a part of a kustomization", file)));
@@ -89,6 +94,13 @@ fn unusable_files_of_charts(files: &[RawFile], texts: &Texts<'_>, charts: &Chart
         Some((file.name.clone(), checked_without(&obstacle(file).or_else(syntax)?)))
     };
     files.iter().filter_map(unusable).collect()
+}
+
+/// The files that a kustomization of Patroni lists and whose content is withheld, each with the reason.
+fn withheld_files_of_overlays<'a>(files: &[RawFile], all: &'a Kustomizations<'a>) -> Vec<(String, String)> {
+    let is_loaded = |file: &&RawFile| all.listing(&file.name).any(|it| all.closure(it).mentions_patroni(all.texts));
+    let withheld = files.iter().filter(|file| file.is_withheld() && FileName::of(&file.name, false).is_yaml());
+    withheld.filter(is_loaded).filter_map(|it| Some((it.name.clone(), checked_without(&obstacle(it)?)))).collect()
 }
 
 struct Evaluator<'a> {
@@ -135,7 +147,35 @@ impl Evaluator<'_> {
         self.results.followed_bytes += files.map(|file| self.texts.text(*file).len()).sum::<usize>();
     }
 
+    /// Notes the files of a release that bear on its cluster, and the values in them that nothing reads.
+    fn note_reach(&mut self, layering: &Layering<'_>, release: &Release) {
+        if release.inputs.is_empty() {
+            return;
+        }
+        let Evaluation { reach, unread_values, .. } = &mut self.results.evaluation;
+        release.cluster_templates.iter().for_each(|file| reach.add(self.texts.path(*file), Extent::Whole));
+        let defaults = layering.chart.and_then(|chart| self.texts.find(&format!("{}values.yaml", chart.folder)));
+        let layers = layering.layers.iter().filter(|layer| layer.is_file).map(|layer| layer.values.span.source);
+        layers.chain(defaults).for_each(|file| reach.add(self.texts.path(file), release.extent_of_values()));
+        if let Some(chart) = layering.chart {
+            let keys = ["appVersion", "dependencies"]
+                .into_iter()
+                .filter(|_| matches!(release.extent_of_values(), Extent::Whole));
+            reach.add(self.texts.path(chart.file), Extent::Sections(keys.map(|key| vec![key.to_owned()]).collect()));
+        }
+        unread_values.extend(release.unread_keys.iter().map(|key| UnreadValue {
+            place: Place {
+                file: self.texts.path(key.span.source).to_owned(),
+                start: key.span.start,
+                end: key.span.end,
+            },
+            name: key.path.clone(),
+            meant: key.meant.clone(),
+        }));
+    }
+
     fn add_release(&mut self, layering: &Layering<'_>, mut release: Release) {
+        self.note_reach(layering, &release);
         let sources = Sources { file: layering.file, templates: &release.templates, values: &release.values };
         self.count(release.templates.iter().chain(&release.inputs));
         release.misspelt.drain(..).for_each(|traced| self.add(traced, "patroni.yml", &sources, &[]));

@@ -10,12 +10,14 @@ use patrolint_model::syntax::yaml;
 
 use crate::charts::chart::{Chart, Charts, MAX_SUBCHART_DEPTH};
 use crate::charts::layerings::Layering;
+use crate::charts::read_values::{ReadValues, UnreadKey};
 use crate::charts::references::Context;
 use crate::charts::settings::Search;
 use crate::charts::texts::{Texts, document_ranges};
 use crate::charts::values::merge;
 use crate::charts::writer::{Traced, Writer};
 use crate::charts::{references, values};
+use crate::reach::{Extent, names_a_service};
 
 /// So many charts are followed for one release.
 const MAX_SUBCHARTS: usize = 100;
@@ -38,6 +40,12 @@ pub(super) struct Release {
     pub inputs: BTreeSet<SourceId>,
     /// The keys that the chart reads itself, although it may pass them on to Patroni.
     pub own_keys: Vec<Span>,
+    /// The keys that the layers set in vain.
+    pub unread_keys: Vec<UnreadKey>,
+    /// The templates that bear on the cluster.
+    pub cluster_templates: BTreeSet<SourceId>,
+    /// The keys at the top of the values that bear on it; `None` if all do.
+    sections: Option<BTreeSet<String>>,
     used: BTreeSet<Span>,
 }
 
@@ -45,6 +53,14 @@ pub(super) struct Installer<'a> {
     pub texts: &'a Texts<'a>,
     pub charts: &'a Charts<'a>,
     pub vocabulary: Vocabulary<'a>,
+}
+
+impl Release {
+    /// How much of a file of values bears on the cluster.
+    pub fn extent_of_values(&self) -> Extent {
+        let sections = self.sections.as_ref();
+        sections.map_or(Extent::Whole, |keys| Extent::Sections(keys.iter().map(|key| vec![key.clone()]).collect()))
+    }
 }
 
 impl Installer<'_> {
@@ -93,11 +109,50 @@ impl Installer<'_> {
         chart.into_iter().for_each(|chart| self.follow(chart, &values, release));
         let search =
             Search { texts: self.texts, vocabulary: self.vocabulary, templates: &templates, used: &release.used };
-        release.misspelt.extend(search.misspelt(&own).map(|tree| Writer::document(self.texts, &tree)));
+        let misspelt = search.misspelt(&own);
+        release.misspelt.extend(misspelt.iter().map(|tree| Writer::document(self.texts, tree)));
+        if let Some(chart) = chart {
+            self.note_read_values(chart, &values, layers, release);
+            // The rule on unknown keys reports those that are a misspelt setting of Patroni.
+            let settings = misspelt.iter().filter_map(|tree| tree.at(&["bootstrap", "dcs"])).flat_map(Node::entries);
+            let reported = Vec::from_iter(settings.map(|entry| entry.key.span));
+            release.unread_keys.retain(|key| !reported.contains(&key.span));
+        }
         if !operator::is_likely(&release.manifests.text[known..]) {
             self.search(&own, &templates, is_merged, release);
         }
         release.values.push(values);
+    }
+
+    /// Notes which templates and values of a chart bear on the cluster, and which values of the layers nothing reads.
+    fn note_read_values(&self, chart: &Chart<'_>, values: &Node, layers: &[&Node], release: &mut Release) {
+        let is_dedicated = names_a_service(chart.name.as_bytes());
+        let is_of_cluster = |file: &&SourceId| {
+            is_dedicated
+                || release.inputs.contains(file)
+                || names_a_service(self.texts.path(**file)[chart.folder.len()..].as_bytes())
+        };
+        let own = Vec::from_iter(chart.templates.iter().filter(is_of_cluster).copied());
+        let wanted = ReadValues::of(own.iter().map(|file| self.texts.text(*file)));
+        // A value can be a template itself.
+        let files_of_values = layers.iter().copied().chain([values]).map(|tree| tree.span.source);
+        let read = ReadValues::of(chart.templates.iter().copied().chain(files_of_values).map(|it| self.texts.text(it)));
+        let is_of_other_chart = |key: &UnreadKey| {
+            let section = key.path.split('.').next();
+            section == Some("global") || chart.dependencies.iter().any(|it| Some(it.key.as_str()) == section)
+        };
+        let unread = layers.iter().flat_map(|layer| read.unread_keys(layer, &wanted, layers));
+        release.unread_keys.extend(unread.filter(|key| !is_of_other_chart(key)));
+        release.cluster_templates.extend(own);
+        // The chart at the top comes last, and its keys are those of the files.
+        let named = values.entries().map(values::name).filter(|key| names_a_service(key.as_bytes()));
+        let subcharts = chart
+            .dependencies
+            .iter()
+            .filter(|it| self.charts.of_dependency(it).is_some_and(|subchart| self.charts.is_about_patroni(subchart)));
+        let others = named.chain(subcharts.map(|it| it.key.as_str()));
+        let sections = wanted.sections().filter(|_| !is_dedicated);
+        release.sections = sections.map(|read| read.into_iter().chain(others).map(str::to_owned).collect());
     }
 
     fn follow(&self, chart: &Chart<'_>, values: &Node, release: &mut Release) {

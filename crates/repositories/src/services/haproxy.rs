@@ -27,9 +27,29 @@ const ROUTING: [&str; 9] = [
 /// The options of a server whose value does not change where clients go.
 const TUNING: [&str; 9] = ["ca-file", "crt", "downinter", "fall", "fastinter", "inter", "maxconn", "rise", "weight"];
 
+/// The other keywords whose arguments hold no secret, apart from the texts that a check sends.
+const PLAIN: [&str; 13] = [
+    "backlog",
+    "balance",
+    "bind",
+    "fullconn",
+    "hold",
+    "log",
+    "maxconn",
+    "nameserver",
+    "nbthread",
+    "rate-limit",
+    "resolvers",
+    "retries",
+    "timeout",
+];
+
 /// Other words that may be shown.
-const WORDS: &str = "GET HEAD OPTIONS addr backup check check-ssl client connect disabled expect http httpchk none \
-                     on-marked-down port queue send-proxy server shutdown-sessions ssl status tcp tunnel verify";
+const WORDS: &str = "GET HEAD OPTIONS HTTP/1.0 HTTP/1.1 addr agent-check agent-inter agent-port backup check check-ssl client \
+                     connect disabled enabled error-limit expect format global http httpchk init-addr last libc local0 local1 \
+                     maxqueue meth minconn none observe on-error on-marked-down on-marked-up port queue raw required \
+                     resolve-prefer resolvers rstatus send send-proxy send-proxy-v2 server shutdown-backup-sessions \
+                     shutdown-sessions slowstart ssl status stdout tcp tunnel uri ver verify";
 
 /// So many lines with the same name are told apart.
 const MAX_REPEATS: usize = 256;
@@ -114,24 +134,33 @@ fn port(file: &Document, address: &str, texts: &mut Texts<'_>) -> Option<Port> {
 /// The words of a line as people may see them.
 fn show<'a>(file: &Document, words: &[&'a str], is_header: bool, texts: &mut Texts<'_>) -> Vec<&'a str> {
     let keyword = words[0];
-    let is_plain =
-        is_header || ROUTING.contains(&keyword) || ["balance", "bind", "maxconn", "timeout"].contains(&keyword);
+    let is_plain = is_header || ROUTING.contains(&keyword) || PLAIN.contains(&keyword);
     let names = match keyword {
         "server" => 2,
         "default-server" | "external-check" | "http-check" | "tcp-check" => 0,
         _ => 1,
     };
-    let is_word = |word: &str| TUNING.contains(&word) || WORDS.split(' ').any(|known| known == word);
-    let is_lowercase = |word: &str| word.bytes().all(|byte| byte.is_ascii_lowercase() || b"-_./".contains(&byte));
+    // A misspelt keyword is the very thing that a reader has to see.
+    let is_word = |word: &str| {
+        let is_slip = |known: &str| 4 < known.len() && strsim::osa_distance(known, word) == 1;
+        TUNING.into_iter().chain(WORDS.split(' ')).any(|known| known == word || is_slip(known))
+    };
+    let is_number = |word: &str| word.trim_end_matches(['d', 'h', 'm', 's']).parse::<u32>().is_ok();
+    let is_path = |word: &str| {
+        let (path, lag) = word.split_once("?lag=").unwrap_or((word, "0"));
+        is_lowercase(path)
+            && !prose::has_random_part(path)
+            && lag.trim_end_matches(['k', 'M', 'G', 'B']).parse::<u64>().is_ok()
+    };
     let is_harmless = |index: usize, word: &str| match index {
         0 => is_lowercase(word),
         _ if !is_plain => false,
         _ if index <= names => is_address_list(&word.replace(UNKNOWN, "")),
-        _ if word.starts_with('/') => words[1] == "httpchk" && is_lowercase(word) && !prose::has_random_part(word),
-        _ => {
-            is_word(word)
-                || is_word(words[index - 1]) && word.trim_end_matches(['d', 'h', 'm', 's']).parse::<u16>().is_ok()
-        }
+        _ if word.starts_with('/') => (words[1] == "httpchk" || words[index - 1] == "uri") && is_path(word),
+        // What follows `send` is a text for the server.
+        _ if words[index - 1] == "send" => keyword == "http-check" && is_word(word),
+        _ if matches!(words[index - 1], "addr" | "init-addr" | "resolvers" | "resolve-prefer") => is_address_list(word),
+        _ => is_word(word) || (is_word(words[index - 1]) || keyword == "timeout") && is_number(word),
     };
     let shown = words.iter().enumerate().map(|(index, word)| {
         if is_harmless(index, word) {
@@ -142,6 +171,10 @@ fn show<'a>(file: &Document, words: &[&'a str], is_header: bool, texts: &mut Tex
         }
     });
     shown.collect()
+}
+
+fn is_lowercase(word: &str) -> bool {
+    word.bytes().all(|byte| byte.is_ascii_lowercase() || b"-_./".contains(&byte))
 }
 
 /// Adds a line as a setting such as `listen writes: server pg1`. Lines with the same name are numbered.

@@ -9,8 +9,8 @@ use patrolint_formats::path::file_name;
 use patrolint_model::source_map::SourceId;
 use patrolint_model::syntax::yaml;
 
-use crate::changed_files::names_a_service;
 use crate::file_kind::FileKind;
+use crate::reach::names_a_service;
 use crate::rendering::RenderedFile;
 use crate::services::{MAX_SITES, NodeKey};
 

@@ -1,5 +1,7 @@
 //! The settings of all services as a flat list, so that two checkouts can be compared.
 
+use patrolint_model::syntax::tree::Span;
+
 use crate::services::{ServiceKind, Services};
 
 /// One setting of one service.
@@ -15,6 +17,8 @@ pub struct ListedSetting {
     pub key: String,
     /// `None` if it is unknown.
     pub value: Option<SettingValue>,
+    /// Where it is set.
+    pub span: Span,
 }
 
 /// A known value. Two are equal if their real texts are, but only the masked text can be read.
@@ -43,23 +47,24 @@ impl Services {
         let mut all = Vec::new();
         for (site, host) in self.sites.iter().flat_map(|site| site.hosts.iter().map(move |host| (site, host))) {
             for service in &host.services {
-                let mut add = |key: String, value| {
+                let mut add = |key: String, value, span| {
                     let (site, host) = (site.name.clone(), host.name.clone());
-                    all.push(ListedSetting { site, host, service: service.kind, key, value });
+                    all.push(ListedSetting { site, host, service: service.kind, key, value, span });
                 };
                 for (key, setting) in &service.settings {
                     add(
                         key.clone(),
                         setting.value.clone().map(|text| SettingValue { text, shown: setting.shown.clone() }),
+                        setting.span,
                     );
                 }
-                if !host.published.is_empty() {
+                if let Some(first) = host.published.first() {
                     let ports = host.published.iter().map(|port| match port.address.as_deref() {
                         None | Some("") => port.number.to_string(),
                         Some(address) => format!("{address}:{}", port.number),
                     });
                     let text = ports.collect::<Vec<_>>().join(", ");
-                    add("published ports".to_owned(), Some(SettingValue { shown: text.clone(), text }));
+                    add("published ports".to_owned(), Some(SettingValue { shown: text.clone(), text }), first.span);
                 }
             }
         }

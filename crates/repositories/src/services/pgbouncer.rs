@@ -8,6 +8,20 @@ use crate::services::setting::{MASK, Setting, is_address_list};
 use crate::services::texts::{Document, Texts, known};
 use crate::services::{Port, ProxyFile, Service, ServiceKind};
 
+/// The keys of a database whose values are no secret.
+const HARMLESS_KEYS: [&str; 10] = [
+    "auth_user",
+    "dbname",
+    "host",
+    "max_db_connections",
+    "min_pool_size",
+    "pool_mode",
+    "pool_size",
+    "port",
+    "reserve_pool",
+    "user",
+];
+
 pub(super) fn service(file: &Document, texts: &mut Texts<'_>) -> Service {
     let mut service = Service::new(ServiceKind::Pgbouncer);
     let (mut section, mut unknown_lines) = ("", Vec::new());
@@ -56,7 +70,7 @@ fn database(file: &Document, connection: &str, texts: &mut Texts<'_>) -> (Settin
         is_quoted |= word.contains('\'');
         let key = word.split('=').next().unwrap_or_default();
         is_routed &= known(if matches!(key, "host" | "port" | "") { word } else { key }).is_some();
-        let is_harmless = !is_quoted && matches!(key, "dbname" | "host" | "port") && is_address_list(word);
+        let is_harmless = !is_quoted && HARMLESS_KEYS.contains(&key) && is_address_list(word);
         if is_harmless {
             texts.show(&file.place(word));
         }

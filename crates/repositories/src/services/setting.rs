@@ -5,12 +5,19 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Span, Value};
 
 /// The settings that hold only names, addresses or a word.
-const HARMLESS: [&str; 15] = [
+const HARMLESS: [&str; 28] = [
     "PGSSLMODE",
+    "admin_users",
     "advertise-client-urls",
+    "auth_dbname",
+    "auth_file",
+    "auth_hba_file",
     "auth_type",
+    "auth_user",
+    "client_tls_sslmode",
     "data-dir",
     "enable-v2",
+    "ignore_startup_parameters",
     "image",
     "initial-advertise-peer-urls",
     "initial-cluster",
@@ -19,8 +26,14 @@ const HARMLESS: [&str; 15] = [
     "listen-peer-urls",
     "listen_addr",
     "listen_port",
+    "logfile",
     "name",
+    "pidfile",
     "pool_mode",
+    "server_tls_sslmode",
+    "stats_users",
+    "track_extra_parameters",
+    "unix_socket_dir",
 ];
 
 /// What stands for a value that is not shown.
@@ -76,7 +89,10 @@ impl std::fmt::Debug for Setting {
 /// Whether the value of a setting may be shown.
 pub(super) fn is_harmless(name: &str, value: &str) -> bool {
     if HARMLESS.contains(&name) {
-        return is_address_list(value);
+        return is_address_list(&value.replace(", ", ","));
+    }
+    if name == "server_reset_query" {
+        return ["", "DEALLOCATE ALL", "DISCARD ALL", "RESET ALL"].contains(&value.trim_end_matches(';'));
     }
     // A variable in capitals may be anything, so a number there stays hidden.
     let is_number = value.parse::<u16>().is_ok() && name.bytes().any(|byte| byte.is_ascii_lowercase());

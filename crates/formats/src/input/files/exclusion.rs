@@ -1,11 +1,14 @@
 //! What of a repository is not its own: what Git ignores, hidden files, and dependencies.
 
+use std::collections::HashSet;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use ignore::Match;
 use ignore::gitignore::{Gitignore, GitignoreBuilder};
+
+use crate::input::files::revision;
 
 /// Folders with the code of others.
 const DEPENDENCIES: [&str; 7] =
@@ -28,6 +31,32 @@ type Named = (PathBuf, PathBuf);
 pub(super) struct Exclusions {
     /// Of a repository: the files that list what Git ignores, from the top down, and the named directory.
     repository: Option<(Vec<Arc<Gitignore>>, Arc<Named>)>,
+    tracked: Arc<TrackedFiles>,
+}
+
+/// The files that Git tracks although a pattern matches them. Git ignores only untracked files.
+#[derive(Default)]
+struct TrackedFiles {
+    /// The top of the repository.
+    root: PathBuf,
+    /// The files and the folders above them. Git is asked only once a pattern has matched.
+    paths: OnceLock<HashSet<PathBuf>>,
+}
+
+impl TrackedFiles {
+    fn contain(&self, path: &Path) -> bool {
+        self.paths.get_or_init(|| self.list()).contains(path)
+    }
+
+    fn list(&self) -> HashSet<PathBuf> {
+        // The repository's own configuration could name a program as the monitor.
+        let arguments = ["-c", "core.fsmonitor=", "ls-files", "-z", "--cached", "--ignored", "--exclude-standard"];
+        let output = self.root.join(".git").exists().then(|| revision::run(&self.root, &arguments, "HEAD").ok());
+        let output = output.flatten().unwrap_or_default();
+        let names = String::from_utf8_lossy(&output);
+        let paths = names.split_terminator('\0').flat_map(|name| Path::new(name).ancestors());
+        paths.map(|path| self.root.join(path)).collect()
+    }
 }
 
 impl Exclusions {
@@ -41,11 +70,12 @@ impl Exclusions {
         lists.extend(list(&root, ".git/info/exclude"));
         lists.reverse();
         let named = Arc::new((top.to_owned(), real.clone()));
-        let exclusions = Self { repository: Some((lists, Arc::clone(&named))) };
+        let tracked = Arc::new(TrackedFiles { root: root.clone(), paths: OnceLock::new() });
+        let exclusions = Self { repository: Some((lists, Arc::clone(&named))), tracked };
         let is_ignored =
             real.ancestors().take_while(|above| **above != root).any(|above| exclusions.ignore(above, true));
         match is_ignored {
-            true => Self { repository: Some((Vec::new(), named)) },
+            true => Self { repository: Some((Vec::new(), named)), ..exclusions },
             false => exclusions,
         }
     }
@@ -74,7 +104,14 @@ impl Exclusions {
         if is_directory && DEPENDENCIES.contains(&name) {
             return Some("a folder of dependencies");
         }
-        self.ignore(&real(named, path), is_directory).then_some(IGNORED)
+        let path = real(named, path);
+        // A folder that a pattern matches is entered for its tracked files. Its other files stay ignored.
+        let is_in_ignored_folder = || {
+            let mut folders = path.ancestors().skip(1).take_while(|folder| *folder != self.tracked.root);
+            self.tracked.paths.get().is_some_and(|all| !all.is_empty()) && folders.any(|it| self.ignore(it, true))
+        };
+        let is_matched = self.ignore(&path, is_directory) || is_in_ignored_folder();
+        (is_matched && !self.tracked.contain(&path)).then_some(IGNORED)
     }
 
     /// Whether Git ignores a path: of all lists the lowest one that matches decides.

@@ -341,6 +341,9 @@ impl Reader {
                     }
                     Ok(metadata) if !metadata.is_file() => Err(Unread::Skipped(NOT_REGULAR.to_owned())),
                     Ok(metadata) => Ok(metadata.len()),
+                    Err(error) if error.kind() == io::ErrorKind::NotFound && self.entries == Entries::OfRepository => {
+                        Err(Unread::Withheld("it is a link to a file that does not exist"))
+                    }
                     Err(error) => Err(Unread::Failed(reason(&error))),
                 };
                 match size {

@@ -3,6 +3,8 @@
 pub(crate) mod archiving;
 pub(crate) mod capacity;
 
+use std::collections::BTreeSet;
+
 use patrolint_decision::standby_names::StandbyNames;
 use patrolint_model::config::effective::Controlled;
 use patrolint_model::config::schema;
@@ -61,6 +63,9 @@ pub(crate) fn unexpected_parameters(subject: &Subject<'_>) -> Hits {
         // A parameter that the running server has dropped is still the nearest one in the built-in table.
         let nearest = nearest.filter(|meant| !meant.eq_ignore_ascii_case(name));
         let is_of_patroni = schema::names_below(Document::Dynamic, &[]).contains(&name);
+        if nearest.is_none() && !is_of_patroni && is_of_fork(subject, name) {
+            return;
+        }
         let effect = match nearest {
             _ if is_of_patroni => safety::lost(subject, Document::Dynamic, &[name], &entry.value),
             Some(meant) => safety::lost(subject, Document::Dynamic, &["postgresql", "parameters", meant], &entry.value),
@@ -80,6 +85,16 @@ pub(crate) fn unexpected_parameters(subject: &Subject<'_>) -> Hits {
         );
     });
     if hits.is_empty() && undecided { Err(no_version(subject)) } else { Ok(hits) }
+}
+
+/// Whether several parameters begin with a word with which none of PostgreSQL's own begins. Forks name theirs so, and Patroni asks
+/// the installed server for them. A server that was read has shown whether it is a fork.
+fn is_of_fork(subject: &Subject<'_>, name: &str) -> bool {
+    let Some(prefix) = name.find('_').map(|end| &name[..=end]) else { return false };
+    let is_unread = subject.scene.cluster.is_none_or(|cluster| cluster.probes.sql.is_empty());
+    let family =
+        BTreeSet::from_iter(entries(subject).filter_map(|it| it.key.as_str()).filter(|it| it.starts_with(prefix)));
+    is_unread && 1 < family.len() && !Parameter::has_name_beginning_with(prefix)
 }
 
 /// Whether no known major has a parameter of this name, but the newest one has nearly that name.

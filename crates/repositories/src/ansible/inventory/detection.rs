@@ -22,26 +22,29 @@ const OTHER_FOLDERS: [&str; 6] = ["group_vars", "host_vars", "templates", "defau
 /// Whether a file is a static inventory. `used` has the groups and hosts that plays and folders of variables name.
 pub(crate) fn is_inventory(path: &str, text: &str, used: &HashSet<String>) -> bool {
     let path = path.to_ascii_lowercase();
-    let mut parts = path.rsplit(['/', '\\']);
-    let name = parts.next().unwrap_or_default();
-    // Folders further up say nothing about the file, and may be outside of the repository.
-    let folders: Vec<_> = parts.take(2).collect();
-    let is_other = name.split('.').skip(1).any(|extension| OTHER_EXTENSIONS.contains(&extension))
-        || folders.first().is_some_and(|folder| OTHER_FOLDERS.contains(folder))
-        || folders.iter().any(|folder| folder.ends_with("_vars"))
-        || text.starts_with("#!/");
-    if is_other {
-        return false;
-    }
-    let is_named = name.contains("inventor")
-        || name.split(['.', '-', '_']).any(|word| matches!(word, "hosts" | "host" | "inv"))
-        || folders.iter().any(|folder| folder.contains("inventor") || *folder == "hosts");
+    let name = path.rsplit(['/', '\\']).next().unwrap_or_default();
+    let Some(is_named) = has_name_of_inventory(&path).filter(|_| !text.starts_with("#!/")) else { return false };
     let defines_used = || {
         let mut first_words = text.lines().filter_map(|line| line.split_whitespace().next());
         first_words.any(|word| used.contains(word.trim_matches(['[', ']', ':'])))
     };
     is_yaml_inventory(text, is_named || text.contains(" hosts:\n") && defines_used())
         || (!has_yaml_extension(&path) && is_ini_inventory(name, text, is_named || defines_used()))
+}
+
+/// Whether a path in lower case says that the file is an inventory; `None` if it says that it is something else.
+pub(crate) fn has_name_of_inventory(path: &str) -> Option<bool> {
+    let mut parts = path.rsplit(['/', '\\']);
+    let name = parts.next().unwrap_or_default();
+    // Folders further up say nothing about the file, and may be outside of the repository.
+    let folders: Vec<_> = parts.take(2).collect();
+    let is_other = name.split('.').skip(1).any(|extension| OTHER_EXTENSIONS.contains(&extension))
+        || folders.first().is_some_and(|folder| OTHER_FOLDERS.contains(folder))
+        || folders.iter().any(|folder| folder.ends_with("_vars"));
+    let is_named = name.contains("inventor")
+        || name.split(['.', '-', '_']).any(|word| matches!(word, "hosts" | "host" | "inv"))
+        || folders.iter().any(|folder| folder.contains("inventor") || *folder == "hosts");
+    (!is_other).then_some(is_named)
 }
 
 /// Whether the name of a file says that it is YAML or JSON.

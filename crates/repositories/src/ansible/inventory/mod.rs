@@ -15,7 +15,7 @@ mod yaml;
 
 use std::collections::{HashMap, HashSet};
 
-pub(super) use crate::ansible::inventory::detection::is_inventory;
+pub(super) use crate::ansible::inventory::detection::{has_name_of_inventory, is_inventory};
 
 use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Entry, Node, Span, Style, Value};

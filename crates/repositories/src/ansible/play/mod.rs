@@ -206,7 +206,7 @@ impl<'a> Run<'a> {
         let mut found = names.iter().map(|name| self.repository.find(&around.folders, "vars", name));
         let paths = found.find(|paths| !paths.is_empty()).unwrap_or_default();
         if paths.is_empty() {
-            names.iter().for_each(|name| self.repository.note_absent(name));
+            names.iter().for_each(|name| self.repository.note_absent(&around.folders, name));
         }
         let mut layers: Vec<Layer> = Vec::new();
         for variables in paths.iter().filter_map(|path| self.repository.variables(path)) {

@@ -19,6 +19,7 @@ use crate::ansible::repository::{Repository, is_of_variables};
 use crate::ansible::task::{FREE_FORM, Module, Task};
 use crate::ansible::variables::Scope;
 use crate::ansible::{jinja, output, service_files};
+use crate::reach::names_a_service;
 
 /// So many items of a loop are taken.
 const MAX_ITEMS: usize = 1000;
@@ -186,7 +187,7 @@ impl<'a> Run<'a> {
         folders.insert(if kind == "tasks" { 0 } else { folders.len().min(1) }, directory(around.file).to_owned());
         let paths = self.repository.find(&folders, kind, &name);
         if paths.is_empty() && kind == "vars" && target.is_certain {
-            self.repository.note_absent(&name);
+            self.repository.note_absent(&folders, &name);
         }
         (paths, !name.contains(UNKNOWN))
     }
@@ -238,22 +239,38 @@ impl<'a> Run<'a> {
     /// Renders what `template` or `copy` writes.
     fn file(&mut self, task: &Task<'_>, around: &Surroundings<'_>, target: &Target) {
         let destination = self.text_of(task, &["dest", "path"], around, target).unwrap_or_default();
+        let written = (self.outputs.len(), self.service_files.len());
+        self.render_file(task, around, target, &destination);
+        if written != (self.outputs.len(), self.service_files.len()) || names_a_service(destination.as_bytes()) {
+            self.repository.note_writer(around.file);
+        }
+    }
+
+    fn render_file(&mut self, task: &Task<'_>, around: &Surroundings<'_>, target: &Target, destination: &str) {
         let scope = self.scope(around, target);
         if let Some(content) = task.argument(&["content", "block"]).map(|entry| &entry.value) {
             let (text, within) = (content.as_str().unwrap_or_default(), Some(content.span.start..content.span.end));
             let template = TemplateText { file: around.file, text, within };
             // A block is only a part of its file.
             if task.argument(&["content"]).is_some() {
-                self.write_for_service(&scope, target, &destination, &template);
+                self.write_for_service(&scope, target, destination, &template);
             }
-            return self.write(&scope, target.host, &destination, &template);
+            return self.write(&scope, target.host, destination, &template);
         }
         let (paths, is_known) = self.named_files(task, &["src"], "templates", around, target);
         for file in paths.iter().filter(|_| is_known) {
+            if names_a_service(destination.as_bytes()) {
+                self.repository.note_writer(file);
+                let is_checked =
+                    [".yml", ".yaml", ".cfg", ".ini", "pg_hba.conf"].iter().any(|end| destination.ends_with(end));
+                if is_checked && self.repository.note_needed(file) {
+                    continue;
+                }
+            }
             let text = self.repository.text(file).unwrap_or_default();
             let template = TemplateText { file, text: &text, within: None };
-            self.write_for_service(&scope, target, &destination, &template);
-            self.write(&scope, target.host, &destination, &template);
+            self.write_for_service(&scope, target, destination, &template);
+            self.write(&scope, target.host, destination, &template);
         }
     }
 
@@ -270,6 +287,9 @@ impl<'a> Run<'a> {
     pub(super) fn write(&mut self, scope: &Arc<Scope>, host: usize, destination: &str, template: &TemplateText<'_>) {
         let Some(kind) = OutputKind::of(destination, template) else { return };
         let mut renderings = output::render(scope, template, kind);
+        if renderings.is_empty() && template.computes_configuration(destination) {
+            self.repository.note_failure(template.file);
+        }
         let name = (!self.hosts.is_symbolic).then_some(&self.hosts.all[host].name);
         let path = (destination.starts_with('/') && !destination.contains(UNKNOWN)).then(|| destination.to_owned());
         renderings.iter_mut().for_each(|it| (it.host, it.destination) = (name.cloned(), path.clone()));
