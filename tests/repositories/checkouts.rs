@@ -148,10 +148,11 @@ fn a_task_that_is_not_evaluated_is_named_and_a_comment_is_not() {
 }
 
 #[test]
-fn a_changed_file_counts_unless_it_is_known_to_be_unrelated() {
+fn a_changed_file_counts_only_if_the_evaluation_reaches_it() {
     for (name, counts) in [
-        ("roles/tune/tasks/main.yml", true),
-        ("files/users.txt", true),
+        ("roles/postgresql/tasks/main.yml", true),
+        ("roles/web/tasks/main.yml", false),
+        ("files/users.txt", false),
         (".site.env", true),
         (".editorconfig", false),
         ("shop/Cart.java", false),
@@ -187,7 +188,7 @@ fn a_line_break_that_a_program_sees_is_a_change() {
         let top = folder("checkouts-line-break");
         for (side, text) in [("old", old), ("new", new)] {
             project(&top.join(side));
-            file(&top.join(side), "templates/store.j2", text);
+            file(&top.join(side), "templates/patroni-tags.j2", text);
         }
         assert_eq!(diff(&top, &["old", "new"]).0.starts_with("NO CHANGES"), !counts, "{new}");
     }
@@ -393,5 +394,66 @@ fn nothing_changes_with_variables_that_do_not_parse() {
         for list in ["/changes", "/nodes", "/findings/appear", "/findings/vanish"] {
             assert_eq!(report.pointer(list), Some(&json!([])), "{report}");
         }
+    }
+}
+
+/// The text of `diff` for two checkouts, each made of the project and of these files.
+fn text_of(test: &str, old: &[(&str, &str)], new: &[(&str, &str)]) -> String {
+    let top = folder(test);
+    for (side, files) in [("old", old), ("new", new)] {
+        project(&top.join(side));
+        files.iter().for_each(|(name, text)| _ = file(&top.join(side), name, text));
+    }
+    finish(program(&["diff", "old", "new"]).current_dir(top)).stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+const UNRELATED: &str = "NO CHANGES Nothing that patrolint reads for a cluster has changed.";
+
+#[test]
+fn a_shared_file_counts_only_where_the_cluster_reads_it() {
+    let text = |test, name, old, new| text_of(test, &[(name, old)], &[(name, new)]);
+    let variables = "prod/group_vars/all.yml";
+    assert_eq!(text("checkouts-other-variable", variables, "web_port: 80\n", "web_port: 81\n"), UNRELATED);
+    let [old, new] = ["31", "32"]
+        .map(|text| VARIABLES.replace("Kq83hZp0vLw2", &format!("!vault |\n  $ANSIBLE_VAULT;1.1\n  {text}")));
+    let answer = text("checkouts-vault", "prod/group_vars/db.yml", &old, &new);
+    assert!(answer.starts_with("1 ") && answer.contains("prod/group_vars/db.yml"), "{answer}");
+    let compose =
+        "services:\n  db: {image: patroni, restart: always}\n  web: {image: shop, environment: {DB: patroni}}\n";
+    let [of_web, of_db] = [compose.replace("shop", "mall"), compose.replace("always", "'no'")];
+    assert_eq!(text("checkouts-other-service", "compose.yml", compose, &of_web), UNRELATED);
+    assert!(text("checkouts-own-service", "compose.yml", compose, &of_db).contains("compose.yml"));
+}
+
+#[test]
+fn one_edit_is_one_change() {
+    let (headline, report) = edited("checkouts-one-edit", "templates/patroni.yml.j2", "}}:8008", "}}:8009");
+    assert!(headline.starts_with("1 CHANGE "), "{headline}");
+    assert_eq!(report["changes"].as_array().map(Vec::len), Some(4));
+}
+
+#[test]
+fn a_new_mistake_leads_unless_the_settings_allow_it() {
+    let template = format!("{TEMPLATE}bootstrap: {{dcs: {{synchronous_mode: qourum}}}}\n");
+    let mistake = ("templates/patroni.yml.j2", template.as_str());
+    let answer = text_of("checkouts-leads", &[], &[mistake]);
+    assert!(answer.starts_with("1 CHANGE This adds 1 error: synchronous_mode is qourum"), "{answer}");
+    let answer = text_of("checkouts-allowed", &[], &[mistake, ("patrolint.yml", "severity: {PTL301: off}\n")]);
+    assert!(answer.starts_with("1 CHANGE") && !answer.contains("PTL301"), "{answer}");
+    let variables = VARIABLES.replace("1GB", "2GB");
+    let excluded = [("stage/group_vars/db.yml", variables.as_str()), ("patrolint.yml", "exclude: [/stage/]\n")];
+    assert_eq!(text_of("checkouts-excluded", &[], &excluded), UNRELATED);
+}
+
+#[test]
+fn a_key_that_patroni_ignores_takes_no_effect() {
+    let usual = "restapi: {listen: ':8008'}\n";
+    for (added, takes) in [
+        ("  max_wal_size: 6GB\n", "nothing"),
+        ("  paramters: {work_mem: 8MB}\n", "nothing"),
+        ("  restore: {command: /bin/restore}\n", "bootstrap"),
+    ] {
+        let report = two_files("checkouts-ignored", usual, &format!("{added}{usual}"));
+        assert_eq!(report["changes"][0]["takes"], takes, "{added}");
     }
 }

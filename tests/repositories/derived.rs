@@ -167,3 +167,37 @@ fn every_command_offers_the_same_workarounds_in_one_order_and_with_their_rollbac
         }
     }
 }
+
+#[test]
+fn a_certain_outage_is_an_error_only_if_the_cluster_can_have_no_other_member() {
+    for (etcd, expected) in [("", "warning"), ("  etcd: {image: quay.io/coreos/etcd:v3.5.17}\n", "error")] {
+        let service =
+            |number| format!("  db{number}: {{image: patroni, volumes: [./db{number}.yml:/etc/patroni.yml]}}\n");
+        let compose = ("compose.yml".to_owned(), format!("services:\n{}{}{etcd}", service(1), service(2)));
+        for (dynamic, own, code) in [
+            ("ttl: 30", "tags: {nofailover: true}", "PTL406"),
+            ("synchronous_mode: true, synchronous_mode_strict: true", "tags: {nostream: true}", "PTL306"),
+        ] {
+            let nodes = [1, 2].map(|number| (format!("db{number}.yml"), node(number, dynamic, own)));
+            let found = ask("check", "outage", &[&nodes[..], std::slice::from_ref(&compose)].concat());
+            assert_eq!(severities(&found, code), [expected], "{code}");
+        }
+    }
+}
+
+#[test]
+fn a_node_with_another_scope_and_a_proxy_without_a_node_are_reported() {
+    let found = |scope: &str, network: &str| {
+        let mut files = Vec::from_iter((1..=3).map(|number| (format!("db{number}.yml"), node(number, "ttl: 30", ""))));
+        files[1].1 = files[1].1.replace("scope: shop", &format!("scope: {scope}"));
+        let servers = (1..=3).map(|number| format!("  server db{number} {network}.{number}:5432 check port 8008\n"));
+        let proxy = format!(
+            "global\nlisten writes\n  bind :5000\n  option httpchk GET /primary\n{}",
+            String::from_iter(servers)
+        );
+        files.push(("haproxy.cfg".to_owned(), proxy));
+        let found = ask("check", "whole-cluster", &files);
+        ["PTL506", "PTL764"].map(|code| severities(&found, code).len())
+    };
+    assert_eq!([found("shop", "10.1.0"), found("orders", "10.1.0"), found("shop", "10.9.0")], [[0, 0], [1, 0], [0, 1]]);
+}

@@ -12,6 +12,7 @@ mod operators;
 mod pipelines;
 mod reach;
 mod services;
+mod unread;
 
 use std::path::Path;
 use std::process::{Command, Stdio};

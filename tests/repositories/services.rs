@@ -198,11 +198,13 @@ fn a_changed_secret_is_a_changed_setting_and_stays_masked() {
     };
     let before = settings(&[]);
     let after = settings(&[("pgbouncer.ini", "hunter2-shop", "hunter2-new"), (PROXY, "client 30m", "client 5m")]);
-    let changed = after.iter().filter(|setting| !before.contains(setting));
+    let changed = after
+        .iter()
+        .filter(|it| !before.iter().any(|old| (&old.host, &old.key, &old.value) == (&it.host, &it.key, &it.value)));
     let changed: Vec<String> = changed.map(|it| format!("{} {} = {:?}", it.host, it.key, it.value)).collect();
     let expected = [
         r#"balancer defaults: timeout client = Some("5m")"#,
-        r#"pool database shop = Some("host=balancer port=5000 *** ***")"#,
+        r#"pool database shop = Some("host=balancer port=5000 user=shop ***")"#,
     ];
     assert_eq!(changed, expected);
     assert!(!format!("{before:?}").contains("hunter2"));

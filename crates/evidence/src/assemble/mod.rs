@@ -59,6 +59,7 @@ use patrolint_repositories::daemons::Files;
 use patrolint_repositories::launchers::Launchers;
 use patrolint_repositories::reach::compose;
 use patrolint_repositories::render::Renderer;
+use patrolint_repositories::rendering::Evaluation;
 use patrolint_repositories::services::ServiceInputs;
 use patrolint_repositories::shell_variables::ShellVariables;
 
@@ -180,7 +181,8 @@ impl Snapshot {
         files.iter().for_each(|file| assembly.note(file));
         let mut files = assembly.add_charts(files, vocabulary, renderer);
         assembly.add_evaluation(ansible::evaluate(&files), &mut files, vocabulary);
-        assembly.add_evaluation(compose::withheld_files(&files), &mut files, vocabulary);
+        let of_compose = Evaluation { unusable: compose::withheld_files(&files), ..Evaluation::default() };
+        assembly.add_evaluation(of_compose, &mut files, vocabulary);
         assembly.read_all(files, vocabulary);
         // Whole logs are read before the other files.
         let Snapshot { read, sources, .. } = &mut assembly.snapshot;

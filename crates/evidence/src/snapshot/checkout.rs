@@ -104,7 +104,10 @@ impl Snapshot {
         let sources = self.sources.iter().map(|(_, source)| source.name.as_str());
         let used = read.chain(unusable).chain(sources).chain(self.encrypted_files.iter().map(String::as_str));
         let used = used.chain(self.pins.iter().map(|pin| pin.file.as_str()));
-        self.checkout.reach.clone().complete(files, &used.collect(), &self.services)
+        let hosts = self.services.sites.iter().flat_map(|site| site.hosts.iter().map(move |host| (site, host)));
+        let containers =
+            hosts.filter(|(_, host)| !host.services.is_empty()).map(|(site, host)| (&*site.name, &*host.name));
+        self.checkout.reach.clone().complete(files, &used.collect(), &Vec::from_iter(containers))
     }
 
     /// A later checkout, in which each node knows the one that it replaces.

@@ -6,7 +6,7 @@ use patrolint_answer::document::palette::Tone;
 use patrolint_answer::document::terminal::Detail;
 use patrolint_answer::document::{Cell, Document, Role};
 use patrolint_answer::phrase::{counted, listed};
-use patrolint_evidence::snapshot::checkout::{EVERY_NODE, node_name};
+use patrolint_evidence::snapshot::checkout::{ClusterName, EVERY_NODE, node_name};
 use patrolint_evidence::snapshot::{Dcs, LocalConfiguration, ReadFrom, RestAnswer};
 use patrolint_formats::forms::content::ViewKind;
 use patrolint_model::severity::Severity;
@@ -21,6 +21,9 @@ use crate::findings::suppression::By;
 
 /// So many facts, and so many names of one fact, are listed of those that are missing.
 const MAX_NAMES: usize = 5;
+
+/// The headline names as many nodes as fit into about one more row.
+const MAX_BYTES_OF_NODES: usize = 70;
 
 /// What the reader has been told before the findings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,14 +74,20 @@ pub(super) fn add_headline(
     out.verdict(report.answer().assess(Some(&report.coverage())).cell(), &text);
 }
 
-/// `, for pg1 and pg2`, if only files were checked. The name of a node can be left to its deployment.
+/// `, for pg1 and pg2`, if only files were checked. In a project, its cluster stands for a node whose name is unknown.
 fn checked_nodes(report: &Report<'_>) -> Option<String> {
     let snapshot = report.snapshot;
-    let nodes = snapshot.configurations.iter().map(|node| node_name(snapshot, node)).filter(|name| name != EVERY_NODE);
+    let nodes = snapshot.configurations.iter().filter_map(|node| match node_name(snapshot, node) {
+        name if name != EVERY_NODE => Some(name),
+        _ => snapshot.is_project().then(|| ClusterName::of_node(snapshot, node).to_string()),
+    });
     let resources = snapshot.drafts.iter().filter(|it| it.managed.is_some() && !it.scope.is_empty());
     let mut names = distinct(nodes.chain(resources.map(|it| format!("cluster {}", it.scope))));
-    if let Some(more @ 1..) = names.len().checked_sub(MAX_NAMES) {
-        names.truncate(MAX_NAMES);
+    let mut lengths = names.iter().scan(0, |sum, name| Some(*sum + name.len()).inspect(|it| *sum = *it));
+    if let Some(shown) =
+        lengths.position(|length| MAX_BYTES_OF_NODES < length).map(|it| it.max(1)).filter(|it| *it < names.len())
+    {
+        let more = names.split_off(shown).len();
         names.push(format!("{more} more"));
     }
     (cluster_names(report).is_none() && !names.is_empty()).then(|| format!(", for {}", listed(&names)))

@@ -4,7 +4,8 @@ use crate::facts::Subject;
 use crate::functions::{Hit, Hits};
 
 pub(crate) fn unread_values(subject: &Subject<'_>) -> Hits {
-    let values = subject.scene.snapshot.checkout.unread_values.iter();
+    // They belong to the whole input, and to no single node.
+    let values = subject.scene.snapshot.checkout.unread_values.iter().filter(|_| subject.configuration.is_none());
     let hits =
         values.map(|(span, it)| Hit::at(*span, "").with("name", it.name.clone()).with("meant", it.meant.clone()));
     Ok(hits.collect())

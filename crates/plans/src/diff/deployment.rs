@@ -136,7 +136,9 @@ fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<(StateChange, Op
         }
     }
     let changes = hosts.into_iter().map(|((site, program, key, values), (hosts, edit))| {
-        let [before, after] = values.map(|value: Option<&str>| value.map(str::to_owned));
+        // A keyword of HAProxy can stand without a value.
+        let [before, after] =
+            values.map(|value: Option<&str>| value.map(|it| if it.is_empty() { "empty" } else { it }.to_owned()));
         let site = if site.is_empty() { String::new() } else { format!(" in {site}") };
         (StateChange { place: format!("{program} on {}{site}", hosts.join(", ")), key, before, after }, edit)
     });

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use patrolint_decision::change::Change;
 use patrolint_evidence::snapshot::Snapshot;
 use patrolint_model::config::effective::Origin;
 use patrolint_model::syntax::tree::Span;
@@ -49,21 +50,23 @@ fn parts(snapshot: &Snapshot, span: Span) -> Vec<(Edit, &str)> {
 }
 
 impl Report<'_> {
+    /// The edit behind the change of a setting.
+    pub(super) fn edit(&self, change: &Change) -> Option<Edit> {
+        let [old, new] = [&change.from, &change.to].map(|origin| match origin {
+            Some(Origin::Written { span, .. }) => Some(*span),
+            _ => None,
+        });
+        Edit::between((self.before, old), (&self.after.snapshot, new))
+    }
+
     /// How many changes the headline names. Between two checkouts, those that one edit has made are one.
     pub(super) fn change_count(&self) -> usize {
         let rows = self.rows_by_cluster();
         if !self.after.is_checkout {
             return rows.len() + self.state_changes.len();
         }
-        let span = |origin: &Option<Origin>| match origin {
-            Some(Origin::Written { span, .. }) => Some(*span),
-            _ => None,
-        };
-        let of_settings = rows.iter().map(|(cluster, row)| {
-            let edit =
-                Edit::between((self.before, span(&row.change.from)), (&self.after.snapshot, span(&row.change.to)));
-            (format!("{cluster:?} {:?}", row.change.path), edit)
-        });
+        let of_settings =
+            rows.iter().map(|(cluster, row)| (format!("{cluster:?} {:?}", row.change.path), self.edit(row.change)));
         let others = self.state_changes.iter().zip(&self.edits);
         let others = others.map(|(it, edit)| (format!("{:?}", (&it.key, &it.before, &it.after)), edit.clone()));
         let (mut settings, mut edits) = (BTreeSet::new(), BTreeSet::new());

@@ -26,7 +26,7 @@ use patrolint_evidence::snapshot::{LocalConfiguration, Snapshot, Start};
 use patrolint_lint::check::grouping::{distinct, grouped_by};
 use patrolint_lint::configuration;
 use patrolint_lint::findings::comparison::{Comparison, lacks_inputs, unparsed_files};
-use patrolint_model::config::effective::Origin;
+use patrolint_model::config::effective::{Layer, Origin};
 use patrolint_model::problem::Problem;
 use patrolint_model::severity::Severity;
 use patrolint_model::source_map::SourceMap;
@@ -319,6 +319,7 @@ fn places(row: &Row<'_>, report: &Report<'_>) -> Vec<String> {
         Some(Origin::Written { layer, .. }) => Some(layer.clone()),
         _ => None,
     };
+    let is_rendered = |origin: &Option<Origin>| matches!(origin, Some(Origin::Written { span, .. }) if after.sources.get(span.source).origins().is_some());
     let mut places: Vec<String> = Vec::new();
     for change in row.changes.iter().filter(|change| change.place == Place::Local || report.after.is_checkout) {
         let written = |origin: &Option<Origin>, sources: &SourceMap, folder: &str| {
@@ -328,6 +329,10 @@ fn places(row: &Row<'_>, report: &Report<'_>) -> Vec<String> {
         let place = match (from, written(&change.to, &after.sources, &folders[1])) {
             (Some(from), Some(to)) if layer(&change.from) != layer(&change.to) => format!("{from} → {to}"),
             (Some(from), None) => format!("was in {from}"),
+            // Of the lines that make a rendered value, the one that was edited counts.
+            (Some(_), Some(to)) if is_rendered(&change.to) && layer(&change.to) == Some(Layer::File) => {
+                report.edit(change).and_then(|edit| Some(format!("{}:{}", edit.file, edit.line?))).unwrap_or(to)
+            }
             (_, Some(to)) => to,
             (None, None) => continue,
         };

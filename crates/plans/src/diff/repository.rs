@@ -78,7 +78,9 @@ impl Report<'_> {
             let moved = side.pins.iter().filter(|pin| other.pins.iter().all(|it| it.version != pin.version));
             explained.extend(moved.map(|pin| side.checkout.relative(&pin.file)));
         }
+        let mut edited = BTreeSet::new();
         for change in self.cluster.nodes.iter().flat_map(|node| &node.changes) {
+            edited.extend(self.edit(change).map(|edit| edit.file));
             for (origin, snapshot) in [(&change.from, self.before), (&change.to, &self.after.snapshot)] {
                 if let Some(Origin::Written { span, .. }) = origin {
                     let origins = snapshot.sources.get(span.source).origins_of(&(span.start..span.end));
@@ -88,7 +90,12 @@ impl Report<'_> {
                 }
             }
         }
-        self.changed_files.iter().flatten().map(String::as_str).filter(|file| !explained.contains(file)).collect()
+        self.changed_files
+            .iter()
+            .flatten()
+            .map(String::as_str)
+            .filter(|file| !explained.contains(file) && !edited.contains(*file))
+            .collect()
     }
 
     /// Whether the nodes belong to several clusters.

@@ -14,8 +14,6 @@ use patrolint_model::syntax::tree::{Entry, Node};
 use patrolint_model::syntax::{python, yaml};
 
 use crate::reach::{Extent, Reach, below, names_patroni};
-use crate::rendering::Evaluation;
-use crate::services::Services;
 use crate::{checked_without, obstacle, tracing};
 
 /// The programs around Patroni. PostgreSQL is missing, because an application's own database has that name too.
@@ -27,8 +25,8 @@ const PROGRAM_KEYS: [&str; 5] = ["image", "build", "command", "entrypoint", "vol
 /// How the names of the mounted files end that patrolint would check.
 const CONFIGURATIONS: [&str; 5] = [".yml", ".yaml", ".cfg", ".ini", "pg_hba.conf"];
 
-/// The files that the containers of a cluster load, and whose content is withheld.
-pub fn withheld_files(files: &[RawFile]) -> Evaluation {
+/// The files that the containers of a cluster load, and whose content is withheld, each with the reason.
+pub fn withheld_files(files: &[RawFile]) -> Vec<(String, String)> {
     let withheld = Vec::from_iter(files.iter().filter(|file| file.is_withheld()));
     let mut unusable = BTreeSet::new();
     for compose in files.iter().filter(|_| !withheld.is_empty()).filter_map(ComposeFile::of) {
@@ -50,16 +48,21 @@ pub fn withheld_files(files: &[RawFile]) -> Evaluation {
         let with_reason = |file: &&RawFile| Some((file.name.clone(), checked_without(&obstacle(file)?)));
         unusable.extend(withheld.iter().filter(is_loaded).filter_map(with_reason));
     }
-    Evaluation { unusable: unusable.into_iter().collect(), ..Evaluation::default() }
+    unusable.into_iter().collect()
 }
 
 /// Adds the services of a cluster and their files, if this is a Compose file that has any.
-pub(super) fn add_to(reach: &mut Reach, file: &RawFile, files: &[RawFile], used: &BTreeSet<&str>, known: &Services) {
+pub(super) fn add_to(
+    reach: &mut Reach,
+    file: &RawFile,
+    files: &[RawFile],
+    used: &BTreeSet<&str>,
+    known: &[(&str, &str)],
+) {
     let Some(compose) = ComposeFile::of(file) else { return };
     // An override has only some keys of the services beside it.
-    let sites = known.sites.iter().filter(|site| directory(&site.name) == directory(&file.name));
-    let hosts = sites.flat_map(|site| &site.hosts).filter(|host| !host.services.is_empty());
-    let services = compose.cluster_services(&hosts.map(|host| host.name.as_str()).collect());
+    let beside = known.iter().filter(|(path, _)| directory(path) == directory(&file.name));
+    let services = compose.cluster_services(&beside.map(|(_, name)| *name).collect());
     if services.is_empty() {
         return;
     }

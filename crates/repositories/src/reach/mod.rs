@@ -13,8 +13,6 @@ use memchr::memmem;
 
 use patrolint_formats::input::RawFile;
 
-use crate::services::Services;
-
 /// The programs of a cluster.
 const SERVICES: [&str; 8] = ["patroni", "spilo", "postgres", "pg_", "etcd", "consul", "haproxy", "pgbouncer"];
 
@@ -51,11 +49,13 @@ impl Reach {
     }
 
     /// Adds the files that were `used` without a tool, and follows the references from and to all of them.
+    ///
+    /// `containers` are those that are known to belong to a cluster, each with the path of its Compose file.
     #[must_use]
-    pub fn complete(mut self, files: &[RawFile], used: &BTreeSet<&str>, services: &Services) -> Self {
+    pub fn complete(mut self, files: &[RawFile], used: &BTreeSet<&str>, containers: &[(&str, &str)]) -> Self {
         let of_tools = BTreeSet::from_iter(self.0.keys().cloned());
         for file in files.iter().filter(|file| !of_tools.contains(&file.name)) {
-            compose::add_to(&mut self, file, files, used, services);
+            compose::add_to(&mut self, file, files, used, containers);
         }
         used.iter().for_each(|path| self.add_unless_known(path));
         references::add_handlers(&mut self, files, used);

@@ -35,7 +35,7 @@ pub(crate) fn lines_without_effect(subject: &Subject<'_>) -> Hits {
             ];
             let hit = Hit { labels, ..Hit::default() }.with("effect", effect(&earlier.rule, &later.rule));
             hits.push(
-                hit.with("line", line(subject, earlier))
+                hit.with("line", Some(line(subject, earlier)).filter(|it| *it != line(subject, later)))
                     .with("earlier", earlier.rule.method.name())
                     .with("later", later.rule.method.name()),
             );
