@@ -125,7 +125,7 @@ fn a_repository_is_one_configuration_and_files_that_are_not_used() {
     for (folder, path) in runs {
         let run = patrolint(&folder, &["check", path]);
         assert_eq!((run.code, run.serious().len()), (0, 0), "{}", run.text);
-        assert!(run.text.contains("in 1 configuration file and 1 deployment file."), "{}", run.text);
+        assert!(run.text.contains("in 1 configuration file and 1 deployment file, for pg1."), "{}", run.text);
     }
     let folder = format!("{top}/deploy/patroni");
     for file in ["Chart.yaml", "kustomization.yaml", "dashboard.json", "server.json"] {

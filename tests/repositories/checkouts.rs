@@ -457,3 +457,41 @@ fn a_key_that_patroni_ignores_takes_no_effect() {
         assert_eq!(report["changes"][0]["takes"], takes, "{added}");
     }
 }
+
+#[test]
+fn a_chart_of_patroni_counts_although_none_of_its_settings_is_found() {
+    let chart = |values| {
+        [
+            ("chart/Chart.yaml", "apiVersion: v2\nname: patroni\nversion: 1.0.0\n"),
+            (
+                "chart/templates/pods.yaml",
+                "kind: Pod\nspec: {containers: [{name: patroni, image: {{ .Values.image }} }]}\n",
+            ),
+            ("chart/values.yaml", values),
+        ]
+    };
+    let answer = text_of("checkouts-bare-chart", &chart("image: spilo-14\n"), &chart("image: spilo-15\n"));
+    assert!(answer.starts_with("1 FILE CHANGED") && answer.contains("chart/values.yaml"), "{answer}");
+}
+
+#[test]
+fn what_a_template_computes_is_shown_as_unknown() {
+    let resource = |count: &str| {
+        let head = "apiVersion: acid.zalan.do/v1\nkind: postgresql\nmetadata:\n  name: {{ include \"name\" . }}\n";
+        format!("{head}spec:\n  numberOfInstances: {count}\n  patroni: {{ttl: 30}}\n")
+    };
+    let [old, new] = ["3", "{{ .Values.replicas }}"].map(resource);
+    let answer = text_of("checkouts-computed", &[("db.yaml", &old)], &[("db.yaml", &new)]);
+    assert!(answer.contains("Changes (the cluster in db.yaml) instances 3 → unknown"), "{answer}");
+    assert!(!answer.contains("xxx") && !answer.contains("Other changed files"), "{answer}");
+}
+
+#[test]
+fn a_setting_of_bootstrap_dcs_has_one_row() {
+    let [old, new] = [(30, 10), (20, 8)].map(|(ttl, loop_wait)| {
+        format!("{TEMPLATE}bootstrap:\n  dcs:\n    ttl: {ttl}\n    loop_wait: {loop_wait}\n    retry_timeout: 7\n")
+    });
+    let template = "templates/patroni.yml.j2";
+    let answer = text_of("checkouts-one-row", &[(template, &old)], &[(template, &new)]);
+    assert!(answer.starts_with("2 CHANGES") && !answer.contains("Has no effect"), "{answer}");
+}

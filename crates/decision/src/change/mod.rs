@@ -377,12 +377,12 @@ fn without_effect(before: &Effective, after: &Effective, found: &[Change]) -> Ve
     let is_told = |unused: &&Unused| {
         let is_written = matches!(unused.setting.origin, Origin::Written { .. });
         let is_elsewhere = matches!(unused.because, Because::Initialized | Because::Rejected);
-        // A key of `bootstrap.dcs` that Patroni ignores has its row there.
-        let is_ignored = |change: &Change| {
-            matches!(change.effect, Effect::Nothing(_))
+        // A key of `bootstrap.dcs` has its row there.
+        let is_in_bootstrap = |change: &Change| {
+            (matches!(change.effect, Effect::Nothing(_)) || origin_layer(&unused.setting) == Some(Layer::Bootstrap))
                 && matches!(change.path.as_slice(), [first, second, rest @ ..] if first == "bootstrap" && second == "dcs" && *rest == unused.path)
         };
-        is_written && !is_elsewhere && !found.iter().any(|change| change.path == unused.path || is_ignored(change))
+        is_written && !is_elsewhere && !found.iter().any(|change| change.path == unused.path || is_in_bootstrap(change))
     };
     let layer = |unused: &Unused| origin_layer(&unused.setting);
     let same_place = |one: &Unused, other: &Unused| one.path == other.path && layer(one) == layer(other);

@@ -162,7 +162,7 @@ impl Snapshot {
     }
 
     /// The dynamic configurations that belong to no node's file, such as operators' resources, each with its file.
-    pub(crate) fn lone_dynamic_configurations(&self) -> Vec<(&ClusterSnapshot, &str)> {
+    pub fn lone_dynamic_configurations(&self) -> Vec<(&ClusterSnapshot, &str)> {
         let is_lone =
             |it: &&ClusterSnapshot| self.configurations.iter().all(|node| node.scope.as_ref() != Some(&it.scope));
         let all = self.drafts.iter().chain(self.clusters.iter().filter(is_lone));

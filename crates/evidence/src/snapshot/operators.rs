@@ -42,6 +42,8 @@ struct Found<'a> {
     file: &'a str,
     source: SourceId,
     resource: Resource,
+    /// Whether its name is the real one, and no stand-in for what a template computes.
+    is_name_known: bool,
 }
 
 /// Adds the clusters of operators; returns the names of the files that describe one.
@@ -90,7 +92,8 @@ fn read<'a>(snapshot: &mut Snapshot, file: &'a str, deployment: &Deployment) -> 
         let is_within = |mark: &Range<usize>| document.span.start < mark.end && mark.start < document.span.end;
         // A line that a template fills in can hold any field.
         let is_open = deployment.filled_in.iter().any(|mark| is_within(mark) && begins_line(&deployment.text, mark));
-        resources.extend(operator::resources(document).into_iter().map(|resource| (resource, is_open)));
+        let is_name_known = document.at(&["metadata", "name"]).is_none_or(|name| !deployment.is_filled_in(name));
+        resources.extend(operator::resources(document).into_iter().map(|resource| (resource, is_open, is_name_known)));
     }
     if resources.is_empty() {
         return Vec::new();
@@ -98,7 +101,7 @@ fn read<'a>(snapshot: &mut Snapshot, file: &'a str, deployment: &Deployment) -> 
     let text = deployment.text.as_str();
     let source = snapshot.sources.add(file, text);
     let (mut trees, mut harmless) = (Vec::new(), Vec::new());
-    for (resource, is_open) in &mut resources {
+    for (resource, is_open, _) in &mut resources {
         place(resource, source);
         if *is_open {
             resource.defaults.value = Value::Null;
@@ -114,7 +117,7 @@ fn read<'a>(snapshot: &mut Snapshot, file: &'a str, deployment: &Deployment) -> 
     }
     snapshot.sources.show(source, disclosure::show_settings(text, trees, harmless));
     snapshot.sources.mark_unfinished(source, deployment.filled_in.clone());
-    resources.into_iter().map(|(resource, _)| Found { file, source, resource }).collect()
+    resources.into_iter().map(|(resource, _, is_name_known)| Found { file, source, resource, is_name_known }).collect()
 }
 
 fn begins_line(text: &str, mark: &Range<usize>) -> bool {
@@ -161,7 +164,7 @@ fn apply(patch: &Resource, base: &Resource) -> Resource {
     patched
 }
 
-fn cluster(Found { source, resource, .. }: Found<'_>) -> ClusterSnapshot {
+fn cluster(Found { source, resource, is_name_known, .. }: Found<'_>) -> ClusterSnapshot {
     let Resource { layout, name, is_patch, mut dynamic, defaults, instances, postgres, is_standby, faults, .. } =
         resource;
     let mut default_places = Vec::new();
@@ -172,7 +175,7 @@ fn cluster(Found { source, resource, .. }: Found<'_>) -> ClusterSnapshot {
     let mut dcs = Dcs { extent: Extent::Only(Default::default()), ..Dcs::default() };
     dcs.take_view(ViewKind::Config, views::keys(ViewKind::Config, source, &dynamic, "{}"));
     ClusterSnapshot {
-        scope: name,
+        scope: if is_name_known { name } else { String::new() },
         dcs: Some(dcs),
         pinned: Pinned { patroni: None, postgres: postgres.as_deref().and_then(postgres_major) },
         managed: Some(Box::new(Managed { layout, instances, is_standby, faults, default_places })),

@@ -81,8 +81,12 @@ fn checked_nodes(report: &Report<'_>) -> Option<String> {
         name if name != EVERY_NODE => Some(name),
         _ => snapshot.is_project().then(|| ClusterName::of_node(snapshot, node).to_string()),
     });
-    let resources = snapshot.drafts.iter().filter(|it| it.managed.is_some() && !it.scope.is_empty());
-    let mut names = distinct(nodes.chain(resources.map(|it| format!("cluster {}", it.scope))));
+    let resources = snapshot.lone_dynamic_configurations().into_iter().filter(|(it, _)| it.managed.is_some());
+    let resources = resources.filter_map(|resource @ (it, _)| match it.scope.as_str() {
+        "" => snapshot.is_project().then(|| ClusterName::of_resource(resource).to_string()),
+        scope => Some(format!("cluster {scope}")),
+    });
+    let mut names = distinct(nodes.chain(resources));
     let mut lengths = names.iter().scan(0, |sum, name| Some(*sum + name.len()).inspect(|it| *sum = *it));
     if let Some(shown) =
         lengths.position(|length| MAX_BYTES_OF_NODES < length).map(|it| it.max(1)).filter(|it| *it < names.len())

@@ -13,6 +13,9 @@ use patrolint_repositories::services::{ListedSetting, SettingValue};
 
 use crate::diff::edits::Edit;
 
+/// What stands for a value that is set, but that only the deployment knows.
+const UNKNOWN: &str = "unknown";
+
 /// What changes and is no setting of Patroni, each with the edit behind it.
 pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<(StateChange, Option<Edit>)> {
     let newer = &after.snapshot;
@@ -20,7 +23,7 @@ pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<(StateCh
     if !unparsed_files(before, newer).is_empty() || !unparsed_files(newer, before).is_empty() {
         return Vec::new();
     }
-    let mut found = Vec::new();
+    let (mut found, mut instances) = (Vec::new(), Vec::new());
     for (node, replaced) in newer.configurations.iter().zip(&after.replaces) {
         let Some(index) = replaced else { continue };
         found.extend(changed_versions(
@@ -31,13 +34,16 @@ pub(crate) fn other_changes(before: &Snapshot, after: &Overlaid) -> Vec<(StateCh
     }
     for (old, new) in resources(before, newer) {
         let (Some(old), name) = (old, ClusterName::of_resource(new)) else { continue };
-        let [count, new_count] =
-            [old, new.0].map(|it| Some(it.managed.as_ref()?.instances.as_ref()?.count?.to_string()));
-        found.extend(change(&name, "instances", count, new_count));
+        let sides = [old, new.0].map(|it| it.managed.as_ref()?.instances.as_ref());
+        let [count, new_count] = sides.map(|it| Some(it?.count.map_or(UNKNOWN.to_owned(), |count| count.to_string())));
+        let [span, new_span] = sides.map(|it| Some(it?.span));
+        let edit = Edit::between((before, span), (newer, new_span));
+        instances.extend(change(&name, "instances", count, new_count).map(|it| (it, edit)));
         found.extend(changed_versions(&name, old.pinned, new.0.pinned));
     }
     found.extend(changed_access(before, newer));
-    let mut found = [changed_nodes(before, after), Vec::from_iter(found.into_iter().map(|it| (it, None)))].concat();
+    let mut found =
+        [changed_nodes(before, after), instances, Vec::from_iter(found.into_iter().map(|it| (it, None)))].concat();
     found.extend(changed_services(before, newer));
     found.sort_by(|(one, _), (other, _)| one.place.cmp(&other.place));
     let mut seen = BTreeSet::new();
@@ -130,7 +136,7 @@ fn changed_services(before: &Snapshot, after: &Snapshot) -> Vec<(StateChange, Op
         let differs = |key: &&String| old.get(*key).map(|it| &it.0) != new.get(*key).map(|it| &it.0);
         for key in BTreeSet::from_iter(old.keys().chain(new.keys())).into_iter().filter(differs) {
             let values =
-                sides.each_ref().map(|side| Some(side.get(key)?.0.as_ref().map_or("unknown", SettingValue::shown)));
+                sides.each_ref().map(|side| Some(side.get(key)?.0.as_ref().map_or(UNKNOWN, SettingValue::shown)));
             let [old_span, new_span] = sides.each_ref().map(|side| side.get(key).map(|it| it.1));
             add(key, values, Edit::between((before, old_span), (after, new_span)));
         }

@@ -12,6 +12,7 @@ use patrolint_model::config::effective::Origin;
 use patrolint_model::syntax::shell::quoted;
 use patrolint_model::unknown::{Unknown, UnknownKind};
 use patrolint_repositories::changed_files::ChangedFile;
+use patrolint_repositories::services::MASK;
 
 use crate::diff::Report;
 use crate::diff::rollout::{WordedStep, operator_action};
@@ -73,7 +74,9 @@ impl Report<'_> {
     /// The changed files in which no reported change is written.
     pub(super) fn other_files(&self) -> Vec<&str> {
         let mut explained = BTreeSet::from_iter(self.state_changes.iter().map(|change| change.place.as_str()));
-        explained.extend(self.edits.iter().flatten().map(|edit| edit.file.as_str()));
+        // A hidden value explains nothing.
+        let edits = self.state_changes.iter().zip(&self.edits).filter(|(it, _)| it.after.as_deref() != Some(MASK));
+        explained.extend(edits.filter_map(|(_, edit)| Some(edit.as_ref()?.file.as_str())));
         for (side, other) in [(self.before, &self.after.snapshot), (&self.after.snapshot, self.before)] {
             let moved = side.pins.iter().filter(|pin| other.pins.iter().all(|it| it.version != pin.version));
             explained.extend(moved.map(|pin| side.checkout.relative(&pin.file)));
@@ -86,7 +89,9 @@ impl Report<'_> {
                     let origins = snapshot.sources.get(span.source).origins_of(&(span.start..span.end));
                     let files =
                         origins.into_iter().map(|(file, _)| file).chain([span.editable(&snapshot.sources).source]);
-                    explained.extend(files.map(|file| snapshot.file_of(file)));
+                    // The key of a setting that comes or goes stands in the template.
+                    let template = (change.before.is_none() || change.after.is_none()).then_some(span.source);
+                    explained.extend(files.chain(template).map(|file| snapshot.file_of(file)));
                 }
             }
         }

@@ -151,7 +151,7 @@ fn needs(report: &Report<'_>, rows: &[Row<'_>]) -> String {
     }
     match rows_with(|it| matches!(it, Effect::Bootstrap | Effect::Nothing(_))) {
         _ if rows.is_empty() && report.after.is_checkout && !report.state_changes.is_empty() => {
-            sentences.push("The deployment changes, but not Patroni's own settings.".to_owned())
+            sentences.push("The deployment changes, but no setting of Patroni that patrolint evaluates.".to_owned())
         }
         _ if rows.is_empty() && !report.other_files().is_empty() => sentences
             .push("The settings that patrolint evaluates stay the same, so review the change yourself.".to_owned()),

@@ -10,7 +10,7 @@ use patrolint_answer::quorum::words::{property, stuck, tolerated};
 use patrolint_answer::scalar::scalar;
 use patrolint_decision::change::cluster::NotFollowed;
 use patrolint_decision::change::transition::{State, Transition};
-use patrolint_decision::change::{Change, Effect};
+use patrolint_decision::change::{Change, Effect, Remark};
 use patrolint_decision::quorum::margins::Property;
 use patrolint_evidence::snapshot::checkout::ClusterName;
 use patrolint_lint::check::grouping::grouped_by;
@@ -110,7 +110,9 @@ impl Text<'_, '_> {
             (what, cluster.map_or_else(|| nodes.clone(), |cluster| format!("{cluster}: {nodes}")))
         };
         let mut lines = Vec::new();
-        let width = self.rows.iter().map(|row| row.change.path.join(".").width()).max().unwrap_or(0);
+        let widths = self.rows.iter().map(|row| row.change.path.join(".").width());
+        let width = widths.filter(|width| *width <= MAXIMUM_NAME).max().unwrap_or(0);
+        let mut has_bootstrap_remark = false;
         for (row, cluster) in self.rows.iter().zip(&self.clusters) {
             let name = printable(&row.change.path.join(".")).into_owned();
             let mut places = places(row, self.report);
@@ -134,10 +136,14 @@ impl Text<'_, '_> {
             };
             let verb = if row.change.is_masked_by_capture() { "may differ" } else { "differs" };
             let other = reads_alike.then(|| format!("the hidden value {verb}"));
-            let notes: Vec<String> = [other, place, why, row.change.remark.as_ref().map(|it| remark(it, sources))]
-                .into_iter()
-                .flatten()
-                .collect();
+            // What holds for all of `bootstrap.dcs` is said at its first row.
+            let is_new =
+                |it: &&Remark| **it != Remark::DynamicStays || !std::mem::replace(&mut has_bootstrap_remark, true);
+            let notes: Vec<String> =
+                [other, place, why, row.change.remark.as_ref().filter(is_new).map(|it| remark(it, sources))]
+                    .into_iter()
+                    .flatten()
+                    .collect();
             let mut text = values(row.change, if self.is_full { usize::MAX } else { MAXIMUM_ITEMS });
             if !notes.is_empty() {
                 // Behind a list they would seem to be about its last item.
@@ -158,9 +164,10 @@ impl Text<'_, '_> {
             self.out.gap();
             self.out.line(Role::Heading, 2, [Tone::Bold.of(what), Cell::new(" ")], Some(4), format!("({nodes})"));
             for (name, text) in lines {
-                let padding = " ".repeat(width.min(MAXIMUM_NAME).saturating_sub(name.width()));
+                let padding = " ".repeat(width.saturating_sub(name.width()));
+                let indent = if name.width() <= width { 6 + width } else { 6 };
                 let name = [Tone::Code.of(name), Cell::new(padding + "  ")];
-                self.out.line(Role::Paragraph, 4, name, Some(6 + width.min(MAXIMUM_NAME)), text);
+                self.out.line(Role::Paragraph, 4, name, Some(indent), text);
             }
         }
     }

@@ -162,7 +162,7 @@ pub(crate) fn remark(remark: &Remark, sources: &SourceMap) -> String {
         }
         Remark::NewSessions => "only for new sessions".to_owned(),
         Remark::OnlyInRole(role) => format!("only while the member is {}", role.phrase()),
-        Remark::DynamicStays => "this does not change the dynamic configuration".to_owned(),
+        Remark::DynamicStays => "bootstrap.dcs does not change the dynamic configuration".to_owned(),
     }
 }
 

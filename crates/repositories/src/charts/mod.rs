@@ -149,7 +149,7 @@ impl Evaluator<'_> {
 
     /// Notes the files of a release that bear on its cluster, and the values in them that nothing reads.
     fn note_reach(&mut self, layering: &Layering<'_>, release: &Release) {
-        if release.inputs.is_empty() {
+        if !release.runs_patroni {
             return;
         }
         let Evaluation { reach, unread_values, .. } = &mut self.results.evaluation;

@@ -42,6 +42,8 @@ pub(super) struct Release {
     pub own_keys: Vec<Span>,
     /// The keys that the layers set in vain.
     pub unread_keys: Vec<UnreadKey>,
+    /// Whether it installs Patroni, even if none of its settings are found.
+    pub runs_patroni: bool,
     /// The templates that bear on the cluster.
     pub cluster_templates: BTreeSet<SourceId>,
     /// The keys at the top of the values that bear on it; `None` if all do.
@@ -73,6 +75,9 @@ impl Installer<'_> {
         if release.manifests.text.is_empty() && release.configurations.is_empty() && release.of_operator.is_none() {
             release.inputs.clear();
         }
+        let is_dedicated =
+            |chart: &Chart<'_>| names_a_service(chart.name.as_bytes()) && self.charts.is_about_patroni(chart);
+        release.runs_patroni = !release.inputs.is_empty() || layering.chart.is_some_and(is_dedicated);
         release
     }
 

@@ -27,7 +27,7 @@ use crate::rendering::Rendering;
 
 pub use crate::services::inputs::{Mention, NodeFile, ServiceInputs};
 pub use crate::services::listing::{ListedSetting, SettingValue};
-pub use crate::services::setting::Setting;
+pub use crate::services::setting::{MASK, Setting};
 use crate::services::texts::Texts;
 
 /// A site with more hosts is left out, because its hosts are compared with each other.

@@ -5,7 +5,7 @@ use patrolint_model::syntax::python;
 use patrolint_model::syntax::tree::{Span, Value};
 
 /// The settings that hold only names, addresses or a word.
-const HARMLESS: [&str; 28] = [
+const HARMLESS: [&str; 29] = [
     "PGSSLMODE",
     "admin_users",
     "advertise-client-urls",
@@ -14,6 +14,7 @@ const HARMLESS: [&str; 28] = [
     "auth_hba_file",
     "auth_type",
     "auth_user",
+    "auto-compaction-mode",
     "client_tls_sslmode",
     "data-dir",
     "enable-v2",
@@ -37,7 +38,7 @@ const HARMLESS: [&str; 28] = [
 ];
 
 /// What stands for a value that is not shown.
-pub(super) const MASK: &str = "***";
+pub const MASK: &str = "***";
 
 /// A value with its place. It may be a secret, and `Debug` shows none.
 #[derive(Clone)]

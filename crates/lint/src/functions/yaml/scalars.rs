@@ -279,7 +279,7 @@ pub(crate) fn template_leftovers(subject: &Subject<'_>) -> Hits {
     first.labels.extend(hits.flat_map(|hit| hit.labels));
     let first =
         first.with("is_form", MIN_BLANKS_OF_A_FORM <= blanks.get()).with("only_passwords", only_passwords.get());
-    Ok(vec![first.with("paths", paths)])
+    Ok(vec![first.with("paths", paths).with("is_in_repository", subject.scene.snapshot.is_project())])
 }
 
 /// The first mark of a template in a text.
