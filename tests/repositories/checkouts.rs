@@ -470,7 +470,7 @@ fn a_chart_of_patroni_counts_although_none_of_its_settings_is_found() {
             ("chart/values.yaml", values),
         ]
     };
-    let answer = text_of("checkouts-bare-chart", &chart("image: spilo-14\n"), &chart("image: spilo-15\n"));
+    let answer = text_of("checkouts-bare-chart", &chart("image: db:1\n"), &chart("image: db:2\n"));
     assert!(answer.starts_with("1 FILE CHANGED") && answer.contains("chart/values.yaml"), "{answer}");
 }
 
@@ -494,4 +494,17 @@ fn a_setting_of_bootstrap_dcs_has_one_row() {
     let template = "templates/patroni.yml.j2";
     let answer = text_of("checkouts-one-row", &[(template, &old)], &[(template, &new)]);
     assert!(answer.starts_with("2 CHANGES") && !answer.contains("Has no effect"), "{answer}");
+}
+
+#[test]
+fn plain_folders_with_several_scopes_are_several_clusters() {
+    let top = folder("checkouts-plain");
+    for (side, value) in [("old", "4MB"), ("new", "8MB")] {
+        for scope in ["orders", "shop"] {
+            let text = format!("scope: {scope}\nname: pg1\npostgresql: {{parameters: {{work_mem: {value}}}}}\n");
+            file(&top.join(side), &format!("{scope}/patroni.yml"), &text);
+        }
+    }
+    let answer = finish(program(&["diff", "old", "new"]).current_dir(top)).stdout;
+    assert!(["reload orders pg1\n", "reload shop pg1\n"].iter().all(|step| answer.contains(step)), "{answer}");
 }

@@ -72,10 +72,19 @@ impl Checkouts {
         if !changed_files.is_empty() {
             report_problems(&after)?;
         }
-        let is_checkout = is_revision || after.is_repository() || old.are_all_in(&new) && before.is_repository();
+        let is_checkout = is_revision
+            || after.is_repository()
+            || old.are_all_in(&new) && before.is_repository()
+            || has_several_scopes(&before) && has_several_scopes(&after);
         let is_complete = is_checkout && !before.has_members() && !after.has_members();
         Ok(Some(Self { before, after, settings, changed_files, is_complete }))
     }
+}
+
+/// Whether the nodes belong to several clusters, and so are not the files of one that are about to be replaced.
+fn has_several_scopes(snapshot: &Snapshot) -> bool {
+    let mut scopes = snapshot.configurations.iter().filter_map(|node| node.scope.as_ref());
+    scopes.next().is_some_and(|first| scopes.any(|scope| scope != first))
 }
 
 /// The settings with which `check` reads the later checkout. They hold for both, or a new `exclude` would seem to remove nodes.

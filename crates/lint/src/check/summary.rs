@@ -34,6 +34,9 @@ pub enum Placement {
     AfterIncidents,
 }
 
+/// A longer count of the inputs leaves no room for the nodes in the headline.
+const MAX_BYTES_OF_INPUTS: usize = 45;
+
 /// Adds the counts, or that there is no problem.
 pub(super) fn add_headline(
     report: &Report<'_>,
@@ -69,12 +72,19 @@ pub(super) fn add_headline(
             let text = format!("Apart from what the chapter Incidents shows, the rules found no {new}problem{caveat}.");
             return out.line(Role::Verdict, 0, "", Some(2), text);
         }
-        format!("No {new}problems found in {subject}{}{caveat}.", checked_nodes(report).unwrap_or_default())
+        match checked_nodes(report) {
+            None => format!("No {new}problems found in {subject}{caveat}."),
+            // The nodes say more than a long count of files.
+            Some(nodes) if MAX_BYTES_OF_INPUTS < subject.len() => {
+                format!("No {new}problems found for {nodes}{caveat}.")
+            }
+            Some(nodes) => format!("No {new}problems found in {subject}, for {nodes}{caveat}."),
+        }
     };
     out.verdict(report.answer().assess(Some(&report.coverage())).cell(), &text);
 }
 
-/// `, for pg1 and pg2`, if only files were checked. In a project, its cluster stands for a node whose name is unknown.
+/// `pg1 and pg2`, if only files were checked. In a project, its cluster stands for a node whose name is unknown.
 fn checked_nodes(report: &Report<'_>) -> Option<String> {
     let snapshot = report.snapshot;
     let nodes = snapshot.configurations.iter().filter_map(|node| match node_name(snapshot, node) {
@@ -94,7 +104,7 @@ fn checked_nodes(report: &Report<'_>) -> Option<String> {
         let more = names.split_off(shown).len();
         names.push(format!("{more} more"));
     }
-    (cluster_names(report).is_none() && !names.is_empty()).then(|| format!(", for {}", listed(&names)))
+    (cluster_names(report).is_none() && !names.is_empty()).then(|| listed(&names))
 }
 
 /// The end of a report whose warnings are only listed.
