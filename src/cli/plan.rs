@@ -97,6 +97,9 @@ pub fn run(arguments: &Arguments) -> Result<Exit, Failure> {
     let input = &arguments.options.input(DcsKeys::MayBeGone).with_state();
     let Some(name) = &arguments.check else { return Err(task::unknown(input.paths.first())) };
     let files = files::read(std::slice::from_ref(name))?;
+    if let Some(unread) = files.first().and_then(|file| file.unread.as_ref()) {
+        return Err(Failure::new(format!("cannot read {name}: {}", unread.reason())));
+    }
     let text = files.first().map(|file| text::decode(&file.bytes).text).unwrap_or_default();
     NewerFormat::check_json("a plan", text.as_bytes(), json::SCHEMA_VERSION)
         .map_err(|newer| Failure::new(format!("cannot read {name}: {newer}")).with_help(NewerFormat::HELP))?;
