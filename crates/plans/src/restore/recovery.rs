@@ -2,7 +2,8 @@
 //!
 //! Source: PostgreSQL, src/backend/access/transam/xlogrecovery.c, `XLogFileReadAnyTLI`, 18.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use patrolint_evidence::backups::HistoryLine;
 use patrolint_evidence::snapshot::ClusterSnapshot;
@@ -81,18 +82,19 @@ impl<'a> Timelines<'a> {
     ///
     /// A promotion cuts the old timeline off in the middle of a segment that only the new one archives, so the newest is the best.
     pub fn at(&self, seconds: f64) -> Option<u32> {
-        let own = Vec::from_iter(self.path(self.current).map(|(_, fork)| fork.parent));
+        let own = BTreeSet::from_iter(self.path(self.current).map(|(_, fork)| fork.parent));
+        let is_abandoning = |fork: &Fork| fork.is_restore && fork.target_time.is_none_or(|target| target < seconds);
+        let abandoning = self.forks.iter().filter(|(_, fork)| is_abandoning(fork));
+        let has_begun = BTreeMap::from_iter(abandoning.map(|(child, _)| (*child, self.had_begun(*child, seconds))));
         // The numbers come from the input, so only so many are tried.
         for timeline in (1..=self.current).rev().take(10_000) {
             let is_aside = timeline != self.current && !own.contains(&timeline);
             if is_aside && self.was_written_after(timeline, seconds) == Truth::No {
                 continue;
             }
-            let restores = self.path(timeline).filter(|(_, fork)| fork.is_restore);
-            let abandoning = restores.filter(|(_, fork)| fork.target_time.is_none_or(|target| target < seconds));
-            let begun = Vec::from_iter(abandoning.map(|(child, _)| self.had_begun(child, seconds)));
-            if !begun.contains(&Truth::No) {
-                let is_known = !begun.contains(&Truth::Unknown) && (!is_aside || self.forks.contains_key(&timeline));
+            let begun = || self.path(timeline).filter_map(|(child, _)| has_begun.get(&child).copied());
+            if begun().all(|it| it != Truth::No) {
+                let is_known = begun().all(|it| it == Truth::Yes) && (!is_aside || self.forks.contains_key(&timeline));
                 return is_known.then_some(timeline);
             }
         }
@@ -168,20 +170,30 @@ impl<'a> Timelines<'a> {
         if self.leads_to(backup, timeline) != Truth::Yes {
             return None;
         }
-        // A segment with a fork is read from the newer timeline.
-        let forks = Vec::from_iter(self.path(timeline).map(|(child, fork)| (child, fork.lsn - fork.lsn % bytes)));
-        let timeline_at = |lsn: u64| forks.iter().find(|it| it.1 <= lsn).map(|it| it.0).or(backup.timeline);
-        let runs = Vec::from_iter(listing.runs.iter().filter_map(|run| {
-            let (first, last) = (SegmentName::of(&run.first)?, SegmentName::of(&run.last)?);
-            Some((first.timeline, first.start(bytes)..last.start(bytes).saturating_add(bytes), run.archived_at))
-        }));
+        // A segment with a fork is read from the newer timeline, which thus hides the later forks of its ancestors.
+        let forks = || self.path(timeline).map(|(child, fork)| (child, fork.lsn - fork.lsn % bytes));
+        let mut starts: BTreeMap<u64, u32> = BTreeMap::new();
+        for (child, start) in forks() {
+            if starts.first_key_value().is_none_or(|(earliest, _)| start < *earliest) {
+                starts.insert(start, child);
+            }
+        }
+        let timeline_at = |lsn: u64| starts.range(..=lsn).next_back().map(|(_, child)| *child).or(backup.timeline);
+        let stops = BTreeSet::from_iter(forks().map(|(_, start)| start));
+        let mut runs: BTreeMap<u32, Vec<(Range<u64>, u64)>> = BTreeMap::new();
+        for run in &listing.runs {
+            let Some((first, last)) = SegmentName::of(&run.first).zip(SegmentName::of(&run.last)) else { continue };
+            let range = first.start(bytes)..last.start(bytes).saturating_add(bytes);
+            runs.entry(first.timeline).or_default().push((range, run.archived_at));
+        }
+        let run_at = |lsn: u64| runs.get(&timeline_at(lsn)?)?.iter().find(|(range, _)| range.contains(&lsn));
         let (mut lsn, mut archived_at) = (SegmentName::of(backup.first_segment.as_ref()?)?.start(bytes), None);
-        while let Some((_, range, time)) = runs.iter().find(|it| Some(it.0) == timeline_at(lsn) && it.1.contains(&lsn))
-        {
-            lsn = forks.iter().map(|it| it.1).filter(|fork| lsn < *fork).fold(range.end, u64::min);
+        while let Some((range, time)) = run_at(lsn) {
+            lsn = stops.range(lsn + 1..).next().map_or(range.end, |stop| range.end.min(*stop));
             archived_at = (lsn == range.end).then_some(*time);
         }
-        let is_gap = runs.iter().any(|(own, range, _)| lsn < range.start && Some(*own) == timeline_at(range.start));
+        let is_later = |own: u32, range: &Range<u64>| lsn < range.start && Some(own) == timeline_at(range.start);
+        let is_gap = runs.iter().any(|(own, runs)| runs.iter().any(|(range, _)| is_later(*own, range)));
         let segment = format!("{:08X}{:08X}{:08X}", timeline_at(lsn)?, lsn >> 32, (lsn & 0xFFFF_FFFF) / bytes);
         Some(WalEnd { segment, lsn, archived_at, is_gap })
     }
