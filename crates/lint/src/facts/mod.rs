@@ -205,6 +205,8 @@ pub(crate) struct Subject<'a> {
     pub spots: OnceLock<Vec<Spot<'a>>>,
     /// What the schema does not allow; filled in by the first rule that reads it.
     pub wrong_values: OnceLock<Vec<WrongValue<'a>>>,
+    /// The backends of its HAProxy; filled in by the first rule that reads them.
+    pub backends: OnceLock<Result<Vec<Value>, Vec<MissingFact>>>,
 }
 
 /// What belongs to a scene. A scene takes many times the memory of its input, so each is made when it is judged.
@@ -611,6 +613,7 @@ impl<'a> Scene<'a> {
             met: AtomicU32::new(0),
             spots: OnceLock::new(),
             wrong_values,
+            backends: OnceLock::new(),
         }
     }
 

@@ -64,18 +64,21 @@ pub(super) fn check(rule: &Rule, proxies: &[(DeployedProxy<'_>, Subject<'_>)]) -
     let proxies = proxies.iter().filter(|(proxy, _)| !proxy.has_presumed_nodes || FOR_ANY_NODES.contains(&rule.code()));
     for (proxy, subject) in proxies.filter(|(_, subject)| is_true(&page.applies, &subject.values)) {
         for hit in function(subject).unwrap_or_default() {
+            let found = found.get_or_insert_default();
+            if !is_true(&page.when, &extended(&subject.values, hit.values.clone())) {
+                continue;
+            }
             let Some(mut item) = hit.values.first().and_then(|(_, item)| serde_json::to_value(item).ok()) else {
                 continue;
             };
-            let (found, labels) = (found.get_or_insert_default(), proxy.labels(&item, *fault));
             // With a single server, there may be no replica to send writes to.
-            let is_alone = rule.code() == "PTL752" && item["routes"].as_array().is_some_and(|it| it.len() < 2);
+            if rule.code() == "PTL752" && item["routes"].as_array().is_some_and(|it| it.len() < 2) {
+                continue;
+            }
+            let labels = proxy.labels(&item, *fault);
             proxy.number_as_written(&mut item, &subject.scene.snapshot.sources);
             let own = [("item", value(&item))];
             let values = extended(&subject.values, own.clone());
-            if is_alone || !is_true(&page.when, &values) {
-                continue;
-            }
             let mut finding = finding(rule, Some(subject), &values, labels);
             finding.severity = finding.severity.min(*highest).min(proxy.highest_severity(rule, &item));
             found.push(declarations::problem(rule, subject, &values, subject_of(&own), finding));

@@ -1,5 +1,8 @@
 //! Which backends of HAProxy lead to this cluster, which member each server is, and who passes the health check.
 
+use std::collections::HashSet;
+
+use minijinja::value::Serde;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -14,7 +17,7 @@ use crate::facts::missing::MissingFact;
 use crate::functions::Hit;
 use crate::functions::Hits;
 use crate::functions::clients::rest_endpoint::Passes;
-use crate::functions::clients::{MemberAddress, Purpose, fact, item, only};
+use crate::functions::clients::{MemberAddress, Purpose, fact, only};
 
 #[derive(Deserialize)]
 struct Configuration {
@@ -49,6 +52,11 @@ struct Route<'a> {
 /// - `routes`, the servers that are members, with `member`, `asked` (the member that the check asks) and what follows from them;
 /// - `absent`, the leader and the candidates that have no server, undefined if that cannot be told.
 pub(crate) fn backends(subject: &Subject<'_>) -> Hits {
+    let items = subject.backends.get_or_init(|| items(subject)).clone()?;
+    Ok(items.into_iter().map(|item| Hit::default().with("item", item)).collect())
+}
+
+fn items(subject: &Subject<'_>) -> Result<Vec<minijinja::Value>, Vec<MissingFact>> {
     let (configuration, members): (Configuration, _) = (fact(subject, "tool")?, MemberAddress::all(subject)?);
     let related = related(&configuration, &members, subject.scene.version());
     if related.is_empty() && !is_comparable(&configuration, &members) {
@@ -56,14 +64,14 @@ pub(crate) fn backends(subject: &Subject<'_>) -> Hits {
     }
     let has_one_for_writes = related.iter().any(Related::is_for_writes);
     let is_the_only_one = related.len() == 1;
-    let hit = |backend: &Related<'_>| {
+    let item = |backend: &Related<'_>| {
         // A neutral name, such as `postgres`, is where clients write unless another backend is for that.
         let is_presumed = backend.purpose == Purpose::Unknown
             && !has_one_for_writes
             && (is_the_only_one || backend.passes != Some(Passes::Replicas) && 1 < backend.routes.len());
-        item(&backend.facts(subject, &configuration.file, &members, is_presumed))
+        minijinja::Value::from(Serde(backend.facts(subject, &configuration.file, &members, is_presumed)))
     };
-    Ok(related.iter().map(hit).collect())
+    Ok(related.iter().map(item).collect())
 }
 
 /// One hit if no backend leads to this cluster.
@@ -154,8 +162,8 @@ impl<'a> Related<'a> {
         facts["is_for_writes"] = (self.is_for_writes() || is_presumed).into();
         facts["is_named_for_writes"] = (self.purpose == Purpose::Writes).into();
         facts["routes"] = self.routes.iter().map(|route| route.facts(self, subject, &states)).collect();
-        let is_routed = |server: &&Server| self.routes.iter().any(|route| std::ptr::eq(route.server, *server));
-        let others: Vec<&Server> = backend.servers.iter().filter(|server| !is_routed(server)).collect();
+        let routed = HashSet::<*const Server>::from_iter(self.routes.iter().map(|route| &raw const *route.server));
+        let others = Vec::from_iter(backend.servers.iter().filter(|server| !routed.contains(&&raw const **server)));
         let absent = members.iter().filter(|member| {
             (member.is_leader || member.is_candidate)
                 && !self.routes.iter().any(|route| route.member.name == member.name)
