@@ -3,9 +3,8 @@
 //! Template engines do not keep track of values through filters and loops. So a rendered value is matched with the scalars that
 //! have the same text, and the names around them decide between these.
 
-use std::collections::HashMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use patrolint_model::secrets::is_secret_key;
 use patrolint_model::syntax::python;
@@ -18,7 +17,6 @@ use crate::rendering::{PartKind, RenderedPart};
 const MAX_RIVALS: usize = 200;
 
 /// A key or a value in a file of variables.
-#[derive(Clone)]
 pub(crate) struct Scalar {
     /// Its value as a template prints it.
     pub text: String,
@@ -28,27 +26,59 @@ pub(crate) struct Scalar {
     pub names: Arc<[String]>,
     /// Whether one of these names is that of a secret.
     pub is_secret: bool,
+    /// The text by which it is found.
+    normalised: String,
 }
 
-/// The scalars that a text may be made of.
+/// The scalars of one value.
 #[derive(Default)]
-pub(crate) struct Tracer<'a> {
-    by_text: HashMap<String, Vec<&'a Scalar>>,
+pub(crate) struct Scalars {
+    all: Vec<Arc<Scalar>>,
+    /// The same, sorted by their normalised texts. Most values are never traced.
+    by_text: OnceLock<Vec<Arc<Scalar>>>,
 }
+
+/// The scalars that a text may be made of. Of those that fit equally well, the earlier one wins.
+pub(crate) struct Tracer<'a>(pub &'a [Arc<Scalars>]);
 
 impl Scalar {
+    pub fn new(text: String, place: Place, names: Arc<[String]>, is_secret: bool) -> Arc<Self> {
+        Arc::new(Self { normalised: normalised(&text), text, place, names, is_secret })
+    }
+
     /// A scalar of a file, with its [`Scalar::names`].
-    pub fn new(file: &str, node: &Node, names: Arc<[String]>) -> Self {
+    pub fn of_node(file: &str, node: &Node, names: Arc<[String]>) -> Arc<Self> {
         let quote = usize::from(node.style == Style::Quoted && node.span.start + 2 < node.span.end);
         let place = Place { file: file.to_owned(), start: node.span.start + quote, end: node.span.end - quote };
         let is_secret = names.iter().any(|name| is_secret_key(name));
-        Self { text: python::exposed(&node.value), place, names, is_secret }
+        Self::new(python::exposed(&node.value), place, names, is_secret)
     }
 
     /// The part of a rendered text that it became.
     pub fn part(&self, range: Range<usize>) -> RenderedPart {
         let kind = if self.is_secret { PartKind::Secret } else { PartKind::Value };
         RenderedPart { range, place: self.place.clone(), kind }
+    }
+}
+
+impl Scalars {
+    pub fn shared(all: Vec<Arc<Scalar>>) -> Arc<Self> {
+        Arc::new(Self { all, by_text: OnceLock::new() })
+    }
+
+    pub fn all(&self) -> &[Arc<Scalar>] {
+        &self.all
+    }
+
+    /// Those with a normalised text, in their order.
+    fn with_text<'a>(&'a self, text: &str) -> &'a [Arc<Scalar>] {
+        let sorted = self.by_text.get_or_init(|| {
+            let mut sorted = self.all.clone();
+            sorted.sort_by(|one, other| one.normalised.cmp(&other.normalised));
+            sorted
+        });
+        let rest = &sorted[sorted.partition_point(|scalar| scalar.normalised.as_str() < text)..];
+        &rest[..rest.partition_point(|scalar| scalar.normalised == text)]
     }
 }
 
@@ -73,25 +103,15 @@ pub(crate) fn walk(node: &Node, names: &Arc<[String]>, is_item: bool, visit: &mu
 }
 
 impl<'a> Tracer<'a> {
-    /// Of scalars that fit equally well, the earlier one wins.
-    pub fn new(scalars: impl IntoIterator<Item = &'a Scalar>) -> Self {
-        let mut by_text: HashMap<String, Vec<&Scalar>> = HashMap::new();
-        for scalar in scalars {
-            by_text.entry(normalised(&scalar.text)).or_default().push(scalar);
-        }
-        Self { by_text }
-    }
-
     /// The origins of a range of a YAML or JSON text: of all of it, or else of the keys and values in it.
     pub fn trace(&self, text: &str, range: Range<usize>) -> Vec<RenderedPart> {
         let mut parts = Vec::new();
         let mut start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
-        let mut sections = Sections::above(&text[..start]);
+        let mut sections = Sections { text, next: start, open: None, context: Vec::new() };
         for line in text[start..].split_inclusive('\n') {
             let own = start.max(range.start)..(start + line.len()).min(range.end);
-            let context = sections.context(line);
             if own == range || !own.is_empty() {
-                self.trace_line(text, own, &context, &mut parts);
+                self.trace_line(&mut sections, start, own, &mut parts);
             }
             start += line.len();
             if range.end <= start {
@@ -101,10 +121,16 @@ impl<'a> Tracer<'a> {
         parts
     }
 
-    fn trace_line(&self, text: &str, range: Range<usize>, context: &[&str], parts: &mut Vec<RenderedPart>) {
+    /// `line` is the offset of the line that has the range.
+    fn trace_line(&self, sections: &mut Sections<'_>, line: usize, range: Range<usize>, parts: &mut Vec<RenderedPart>) {
+        let text = sections.text;
         let mut found = |range: Range<usize>| {
             let range = trimmed(text, range);
-            let scalar = self.best(&text[range.clone()], context);
+            let scalar = match self.rivals(&text[range.clone()]).as_slice() {
+                [] => None,
+                [only] => Some(*only),
+                rivals => best(rivals, &text[range.clone()], sections.context(line)),
+            };
             parts.extend(scalar.map(|scalar| scalar.part(range)));
             scalar.is_some()
         };
@@ -122,55 +148,79 @@ impl<'a> Tracer<'a> {
         }
     }
 
-    /// The scalar with this text whose names fit the words around it best.
-    fn best(&self, text: &str, context: &[&str]) -> Option<&'a Scalar> {
-        let rivals = self.by_text.get(&normalised(text)).filter(|_| !text.is_empty())?;
-        let fit = |scalar: &Scalar| -> usize {
-            let fit_of_name = |(depth, name): (usize, &String)| {
-                let at = context.iter().position(|word| word == name && *word != text);
-                // `patroni_loop_wait` is the name of `loop_wait`.
-                let is_similar = || context.first().is_some_and(|key| 2 < key.len() && name.ends_with(key));
-                match at {
-                    Some(0) if depth == 0 => 100,
-                    Some(0) => 20,
-                    Some(_) => 2,
-                    None => 10 * usize::from(is_similar()),
-                }
-            };
-            scalar.names.iter().enumerate().map(fit_of_name).sum()
-        };
-        rivals.iter().take(MAX_RIVALS).rev().max_by_key(|scalar| fit(scalar)).copied()
+    /// The first scalars with this text.
+    fn rivals(&self, text: &str) -> Vec<&'a Scalar> {
+        let sought = normalised(text);
+        let lists = self.0.iter().filter(|_| !text.is_empty());
+        lists.flat_map(|list| list.with_text(&sought)).take(MAX_RIVALS).map(Arc::as_ref).collect()
     }
 }
 
-/// The keys of the mappings that are open at a line, each with its indentation.
-struct Sections<'a>(Vec<(usize, &'a str)>);
+/// The scalar whose names fit the words around its text best.
+fn best<'a>(rivals: &[&'a Scalar], text: &str, context: &[&str]) -> Option<&'a Scalar> {
+    let fit_of_name = |(depth, name): (usize, &String)| {
+        let at = context.iter().position(|word| word == name && *word != text);
+        // `patroni_loop_wait` is the name of `loop_wait`.
+        let is_similar = || context.first().is_some_and(|key| 2 < key.len() && name.ends_with(key));
+        match at {
+            Some(0) if depth == 0 => 100,
+            Some(0) => 20,
+            Some(_) => 2,
+            None => 10 * usize::from(is_similar()),
+        }
+    };
+    rivals.iter().rev().max_by_key(|scalar| scalar.names.iter().enumerate().map(fit_of_name).sum::<usize>()).copied()
+}
+
+/// Follows the mappings of a text downwards, as far as a line's context is asked for.
+struct Sections<'a> {
+    text: &'a str,
+    /// The offset of the first line that has not been read.
+    next: usize,
+    /// The keys of the mappings that are open there, each with its indentation.
+    open: Option<Vec<(usize, &'a str)>>,
+    /// That of the last line that was read.
+    context: Vec<&'a str>,
+}
 
 impl<'a> Sections<'a> {
-    fn above(text: &'a str) -> Self {
-        const MAX_LINES: usize = 500;
-        let mut open: Vec<(usize, &str)> = Vec::new();
-        for (indentation, key) in text.lines().rev().take(MAX_LINES).filter_map(key_of) {
-            if open.last().is_none_or(|(inner, _)| indentation < *inner) {
-                open.push((indentation, key));
-            }
-        }
-        open.reverse();
-        Self(open)
-    }
-
-    /// The words of the next line, its key first, and then the keys above it.
-    fn context(&mut self, line: &'a str) -> Vec<&'a str> {
+    /// The words of the line at an offset, its key first, and then the keys above it.
+    fn context(&mut self, start: usize) -> &[&'a str] {
         const MAX_WORDS: usize = 32;
-        let own = key_of(line);
-        if let Some((indentation, _)) = own {
-            self.0.retain(|(outer, _)| *outer < indentation);
+        let open = self.open.get_or_insert_with(|| open_keys(&self.text[..self.next]));
+        for line in self.text[self.next..].split_inclusive('\n') {
+            if start < self.next {
+                break;
+            }
+            let own = key_of(line);
+            if let Some((indentation, _)) = own {
+                open.retain(|(outer, _)| *outer < indentation);
+            }
+            if self.next == start {
+                let words = line.split(is_separator).filter(|word| !word.is_empty() && *word != "-").take(MAX_WORDS);
+                self.context = words.chain(open.iter().rev().map(|(_, key)| *key)).collect();
+            }
+            open.extend(own);
+            self.next += line.len();
         }
-        let words = line.split(is_separator).filter(|word| !word.is_empty() && *word != "-").take(MAX_WORDS);
-        let context = words.chain(self.0.iter().rev().map(|(_, key)| *key)).collect();
-        self.0.extend(own);
-        context
+        &self.context
     }
+}
+
+/// The keys of the mappings that are open at the end of a text, each with its indentation.
+fn open_keys(text: &str) -> Vec<(usize, &str)> {
+    const MAX_LINES: usize = 500;
+    let mut open: Vec<(usize, &str)> = Vec::new();
+    for (indentation, key) in text.lines().rev().take(MAX_LINES).filter_map(key_of) {
+        if open.last().is_none_or(|(inner, _)| indentation < *inner) {
+            open.push((indentation, key));
+        }
+        if indentation == 0 {
+            break;
+        }
+    }
+    open.reverse();
+    open
 }
 
 fn key_of(line: &str) -> Option<(usize, &str)> {
@@ -235,8 +285,10 @@ mod tests {
     /// The line of `variables` that each word of `rendered` is traced to.
     fn lines<'a>(variables: &str, rendered: &'a str) -> Vec<(&'a str, usize)> {
         let (document, mut scalars) = (yaml::parse(SourceId(0), variables).expect("valid YAML"), Vec::new());
-        walk(&document, &Arc::default(), false, &mut |node, names| scalars.push(Scalar::new("vars.yml", node, names)));
-        let parts = Tracer::new(&scalars).trace(rendered, 0..rendered.len());
+        walk(&document, &Arc::default(), false, &mut |node, names| {
+            scalars.push(Scalar::of_node("vars.yml", node, names))
+        });
+        let parts = Tracer(&[Scalars::shared(scalars)]).trace(rendered, 0..rendered.len());
         parts
             .into_iter()
             .map(|part| (&rendered[part.range], variables[..part.place.start].split('\n').count()))

@@ -1,13 +1,13 @@
 //! What variables are set to, before they are evaluated.
 
-use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use foldhash::HashMap;
 use minijinja::Value;
 
 use patrolint_model::syntax::tree::Entry;
 
-use crate::tracing::Scalar;
+use crate::tracing::Scalars;
 
 /// The variables of one source, such as a file.
 pub(super) type Layer = Arc<HashMap<String, Definition>>;
@@ -15,18 +15,25 @@ pub(super) type Layer = Arc<HashMap<String, Definition>>;
 /// What a variable is set to.
 #[derive(Clone)]
 pub(super) enum Definition {
-    /// An entry of a file, which may hold templates.
-    Written(Arc<str>, Arc<Entry>),
+    Written(Arc<Written>),
     Evaluated(Traced),
     /// The first definition if a task ran whose condition is unknown, and the second one otherwise.
     Either(Arc<[Definition; 2]>),
+}
+
+/// An entry of a file, which may hold templates.
+pub(super) struct Written {
+    pub file: Arc<str>,
+    pub entry: Entry,
+    /// Its value if it holds none, which is then the same for every host and task.
+    pub constant: OnceLock<Option<Traced>>,
 }
 
 /// A value, and the scalars that it was made of.
 #[derive(Clone)]
 pub(super) struct Traced {
     pub value: Value,
-    pub scalars: Arc<[Scalar]>,
+    pub scalars: Arc<Scalars>,
     /// Whether it is only one of several values that are possible.
     pub is_guess: bool,
 }
@@ -34,7 +41,13 @@ pub(super) struct Traced {
 /// The entries of a mapping in a file, as variables.
 pub(super) fn layer<'a>(file: &str, entries: impl IntoIterator<Item = &'a Entry>) -> Layer {
     let file: Arc<str> = file.into();
-    let written = |entry: &Entry| Definition::Written(Arc::clone(&file), Arc::new(entry.clone()));
+    let written = |entry: &Entry| {
+        Definition::Written(Arc::new(Written {
+            file: Arc::clone(&file),
+            entry: entry.clone(),
+            constant: OnceLock::new(),
+        }))
+    };
     Arc::new(entries.into_iter().filter_map(|entry| Some((entry.key.as_str()?.to_owned(), written(entry)))).collect())
 }
 

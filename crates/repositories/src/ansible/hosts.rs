@@ -14,7 +14,7 @@ use crate::ansible::inventory::{Inventory, InventoryVariable};
 use crate::ansible::jinja;
 use crate::ansible::jinja::unknown;
 use crate::ansible::repository::Repository;
-use crate::tracing::Scalar;
+use crate::tracing::{Scalar, Scalars};
 
 /// The hosts of a run, with the variables that other hosts can see of them.
 #[derive(Clone, Default)]
@@ -41,10 +41,10 @@ impl Hosts {
         let mut folders = vec![directory(path), playbook_folder];
         folders.dedup();
         let text = repository.text(path).unwrap_or_default();
-        let names: Vec<Scalar> = inventory.hosts().into_iter().filter_map(|name| scalar(path, &text, name)).collect();
+        let names: Vec<_> = inventory.hosts().into_iter().filter_map(|name| scalar(path, &text, name)).collect();
         let list = |names: Vec<&str>| names.into_iter().map(Value::from).collect::<Value>();
         let groups = inventory.group_names().into_iter().map(|name| (Value::from(name), list(inventory.members(name))));
-        let groups = Traced { value: jinja::dict(groups), scalars: names.as_slice().into(), is_guess: false };
+        let groups = Traced { value: jinja::dict(groups), scalars: Scalars::shared(names.clone()), is_guess: false };
         let host = |name: &str| {
             let own_groups = inventory.groups_of(name);
             let files = |kind: &str, names: &[&str]| -> Vec<Layer> {
@@ -54,7 +54,7 @@ impl Hosts {
                 folders.iter().flat_map(of_folder).collect()
             };
             let mut below_all: Vec<&str> = own_groups.iter().copied().filter(|group| *group != "all").collect();
-            let scalars = names.iter().filter(|scalar| scalar.text == name).cloned().collect();
+            let scalars = Scalars::shared(names.iter().filter(|scalar| scalar.text == name).cloned().collect());
             let own_name = Traced { value: Value::from(name), scalars, is_guess: false };
             let mut layers = vec![layer_of_values([("ansible_host", own_name.clone())])];
             layers.extend(own_groups.iter().flat_map(|group| written(inventory.group_variables(group))));
@@ -96,7 +96,7 @@ fn short_name(name: &str) -> &str {
 }
 
 /// The first line of an inventory that begins with the name of a host.
-fn scalar(path: &str, text: &str, name: &str) -> Option<Scalar> {
+fn scalar(path: &str, text: &str, name: &str) -> Option<Arc<Scalar>> {
     let is_entry = |start: &usize| {
         let before = text[..*start].trim_end_matches([' ', '\t']);
         (before.is_empty() || before.ends_with('\n'))
@@ -104,5 +104,5 @@ fn scalar(path: &str, text: &str, name: &str) -> Option<Scalar> {
     };
     let start = text.match_indices(name).map(|(start, _)| start).find(is_entry)?;
     let place = Place { file: path.to_owned(), start, end: start + name.len() };
-    Some(Scalar { text: name.to_owned(), place, names: Arc::default(), is_secret: false })
+    Some(Scalar::new(name.to_owned(), place, Arc::default(), false))
 }

@@ -209,7 +209,7 @@ impl Traces<'_> {
         if reads.is_guess {
             rendering.conditional.push(output.clone());
         }
-        let parts = Tracer::new(reads.all()).trace(&self.rendered.text, output.clone());
+        let parts = Tracer(&reads.scalars).trace(&self.rendered.text, output.clone());
         if parts.iter().all(|part| part.range != output) {
             let own = self.place(&template, tag.clone());
             let own = own.map(|place| RenderedPart { range: output.clone(), place, kind: PartKind::Template });
@@ -271,7 +271,7 @@ impl Traces<'_> {
 
 /// The first variable that an expression read, if that is a single value. The result is probably computed from it.
 fn computed_from(reads: &Reads, output: &Range<usize>) -> Option<RenderedPart> {
-    let [scalar] = &**reads.scalars.iter().find(|scalars| !scalars.is_empty())? else { return None };
+    let [scalar] = reads.scalars.first()?.all() else { return None };
     (!reads.has_file).then(|| scalar.part(output.clone()))
 }
 

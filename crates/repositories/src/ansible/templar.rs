@@ -2,11 +2,11 @@
 //!
 //! An expression that fails or depends on such a variable is unknown, and the rest of the template is still rendered.
 
-use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::sync::{Arc, Mutex, OnceLock};
 
+use foldhash::{HashMap, HashSet};
 use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Object, ObjectRepr, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, OutputSpan, State, Value};
@@ -18,7 +18,7 @@ use crate::ansible::instrument::{Expression, Instrumented, PROBE, Purpose, Templ
 use crate::ansible::jinja;
 use crate::ansible::jinja::unknown;
 use crate::ansible::jinja::{is_unknown, locked};
-use crate::tracing::Scalar;
+use crate::tracing::{Scalar, Scalars};
 
 /// So many variables may be defined in terms of each other. Each level takes a large frame of the stack.
 const MAX_NESTING: usize = 24;
@@ -41,8 +41,8 @@ pub(super) trait Context: Send + Sync {
 /// What a value was made of.
 #[derive(Clone, Default)]
 pub(super) struct Reads {
-    /// The scalars of each variable that was read, in the order of reading.
-    pub scalars: Vec<Arc<[Scalar]>>,
+    /// The scalars of each variable that was read and has any, in the order of reading.
+    pub scalars: Vec<Arc<Scalars>>,
     pub has_unknown: bool,
     pub has_undefined: bool,
     /// Whether a lookup has read a file, which then supplies the text instead of the variables.
@@ -119,7 +119,7 @@ struct Templates {
 impl Reads {
     pub fn add(&mut self, other: &Self) {
         const MAX_VARIABLES: usize = 256;
-        for scalars in &other.scalars {
+        for scalars in other.scalars.iter().filter(|scalars| !scalars.all().is_empty()) {
             if self.scalars.len() < MAX_VARIABLES && !self.scalars.iter().any(|known| Arc::ptr_eq(known, scalars)) {
                 self.scalars.push(Arc::clone(scalars));
             }
@@ -130,8 +130,8 @@ impl Reads {
         self.is_guess |= other.is_guess;
     }
 
-    pub fn all(&self) -> impl Iterator<Item = &Scalar> {
-        self.scalars.iter().flat_map(|scalars| scalars.iter())
+    pub fn all(&self) -> impl Iterator<Item = &Arc<Scalar>> {
+        self.scalars.iter().flat_map(|scalars| scalars.all())
     }
 }
 
@@ -178,7 +178,7 @@ impl Templar {
     fn render_around_failures(self: &Arc<Self>, number: usize, context: &Arc<dyn Context>) -> Option<Rendered> {
         let template = self.environment(self.template(number).white_space).get_template(&number.to_string()).ok()?;
         let depth = locked(&self.reading).len();
-        let mut failing = HashSet::new();
+        let mut failing = HashSet::default();
         while failing.len() < MAX_FAILURES && !self.is_spent() {
             let (templar, context) = (Arc::clone(self), Arc::clone(context));
             let probe = Arc::new(Probe { templar, context, failing: failing.clone(), record: Mutex::default() });

@@ -1,9 +1,9 @@
 //! The variables of one host at one task. Each is evaluated when it is first read, as in Ansible.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
 
+use foldhash::HashMap;
 use minijinja::Value;
 use minijinja::value::{Enumerator, Object, Rest, ValueKind, ValueOrKwargs};
 
@@ -19,7 +19,7 @@ use crate::ansible::jinja::unknown;
 use crate::ansible::jinja::{UNKNOWN, is_unknown, locked, python_str};
 use crate::ansible::repository::Repository;
 use crate::ansible::templar::{Context, Reads, Rendered, Templar};
-use crate::tracing::{Scalar, Tracer};
+use crate::tracing::{Scalar, Scalars, Tracer};
 
 /// Of a value that is made of other variables, so many scalars can be traced.
 const MAX_SCALARS: usize = 10_000;
@@ -67,31 +67,31 @@ impl Scope {
 
     /// The value of an entry of a file, with its templates filled in.
     pub fn entry(self: &Arc<Self>, file: &str, entry: &Entry) -> Traced {
-        let mut values = HashMap::new();
+        let mut values = HashMap::default();
         let (mut scalars, mut is_guess) = (Vec::new(), false);
         crate::tracing::walk(
             &entry.value,
             &Arc::from([python::exposed(&entry.key.value)]),
             false,
             &mut |node, names| {
-                let own = Scalar::new(file, node, names);
+                let own = Scalar::of_node(file, node, names);
                 scalars.extend(self.lines_of(&own));
                 if node.as_str().is_none() || !is_template(&own.text) {
                     return scalars.push(own);
                 }
                 let (value, reads) = self.templar.recording(|| self.text(&own.text));
                 scalars.extend(reads.all().filter(|_| own.text.trim_end().contains('\n')).take(MAX_SCALARS).cloned());
-                scalars.extend(scalars_of(&value, own, &reads));
+                scalars.extend(scalars_of(&value, &own, &reads));
                 is_guess |= reads.is_guess;
                 values.insert(std::ptr::from_ref(node), value);
             },
         );
         let value = value_of(&entry.value, &|node| values.get(&std::ptr::from_ref(node)).cloned());
-        Traced { value, scalars: scalars.into(), is_guess }
+        Traced { value, scalars: Scalars::shared(scalars), is_guess }
     }
 
     /// The lines of a scalar that has several, such as a whole configuration, so that each one can be traced.
-    fn lines_of(&self, scalar: &Scalar) -> Vec<Scalar> {
+    fn lines_of(&self, scalar: &Scalar) -> Vec<Arc<Scalar>> {
         let has_lines = scalar.text.trim_end().contains('\n');
         let Some(text) = self.repository.text(&scalar.place.file).filter(|_| has_lines) else { return Vec::new() };
         let mut at = scalar.place.start;
@@ -99,7 +99,7 @@ impl Scope {
             let start = at + line.len() - line.trim_start().len();
             at += line.len();
             let place = Place { file: scalar.place.file.clone(), start, end: start + line.trim().len() };
-            Scalar { text: line.trim().to_owned(), place, names: Arc::clone(&scalar.names), ..*scalar }
+            Scalar::new(line.trim().to_owned(), place, Arc::clone(&scalar.names), scalar.is_secret)
         };
         text.get(scalar.place.start..scalar.place.end).unwrap_or_default().split_inclusive('\n').map(of_line).collect()
     }
@@ -161,7 +161,11 @@ impl Scope {
 
     fn evaluate(self: &Arc<Self>, definition: &Definition) -> Traced {
         match definition {
-            Definition::Written(file, entry) => self.entry(file, entry),
+            Definition::Written(written) => {
+                let evaluate = || self.entry(&written.file, &written.entry);
+                let constant = written.constant.get_or_init(|| (!has_template(&written.entry.value)).then(evaluate));
+                constant.clone().unwrap_or_else(evaluate)
+            }
             Definition::Evaluated(traced) => traced.clone(),
             Definition::Either(both) => {
                 let [new, old] = [&both[0], &both[1]].map(|definition| self.evaluate(definition));
@@ -276,15 +280,23 @@ impl Context for Scope {
 }
 
 /// The scalars of a value that a template made. A value that was only passed on keeps the place where it was written.
-fn scalars_of(value: &Value, own: Scalar, reads: &Reads) -> Vec<Scalar> {
+fn scalars_of(value: &Value, own: &Scalar, reads: &Reads) -> Vec<Arc<Scalar>> {
     if matches!(value.kind(), ValueKind::Map | ValueKind::Seq | ValueKind::Iterable) && !is_unknown(value) {
         return reads.all().take(MAX_SCALARS).cloned().collect();
     }
     let text = python_str(value);
-    let parts = Tracer::new(reads.all()).trace(&text, 0..text.len());
+    let parts = Tracer(&reads.scalars).trace(&text, 0..text.len());
     let is_secret = own.is_secret || reads.all().any(|scalar| scalar.is_secret && text.contains(&scalar.text));
     let passed_on = parts.into_iter().find(|part| part.range == (0..text.len()));
-    vec![Scalar { place: passed_on.map_or(own.place, |part| part.place), names: own.names, text, is_secret }]
+    let place = passed_on.map_or_else(|| own.place.clone(), |part| part.place);
+    vec![Scalar::new(text, place, Arc::clone(&own.names), is_secret)]
+}
+
+/// Whether a key or a value below a node is a template.
+fn has_template(node: &Node) -> bool {
+    node.as_str().is_some_and(|_| is_template(&python::exposed(&node.value)))
+        || node.as_sequence().unwrap_or_default().iter().any(has_template)
+        || node.entries().any(|entry| has_template(&entry.key) || has_template(&entry.value))
 }
 
 /// A tree as templates see it; `filled_in` has the values of the scalars that are templates.

@@ -38,7 +38,7 @@ use crate::charts::writer::{Traced, Writer};
 use crate::reach::Extent;
 use crate::render::{Job, Renderer};
 use crate::rendering::{Evaluation, PartKind, RenderedPart, Rendering};
-use crate::tracing::Tracer;
+use crate::tracing::{Scalar, Scalars, Tracer};
 use crate::unread_values::UnreadValue;
 use crate::{Place, RECURSIVE, checked_without, obstacle};
 
@@ -292,7 +292,7 @@ impl Evaluator<'_> {
             crate::tracing::walk(values, &Arc::from([]), false, &mut |node, names| {
                 secrets.extend(names.first().is_some_and(|name| is_secret_key(name)).then_some(node.span));
                 if !untraced.is_empty() {
-                    scalars.push(crate::tracing::Scalar::new(self.texts.path(node.span.source), node, names));
+                    scalars.push(Scalar::of_node(self.texts.path(node.span.source), node, names));
                 }
             });
         }
@@ -307,8 +307,8 @@ impl Evaluator<'_> {
             RenderedPart { range: range.clone(), place, kind }
         };
         let mut origins: Vec<RenderedPart> = traced.origins.iter().map(part).collect();
-        let tracer = Tracer::new(&scalars);
-        origins.extend(untraced.iter().flat_map(|range| tracer.trace(&traced.text, range.clone())));
+        let scalars = [Scalars::shared(scalars)];
+        origins.extend(untraced.iter().flat_map(|range| Tracer(&scalars).trace(&traced.text, range.clone())));
         let template = self.texts.path(sources.file).to_owned();
         self.results.bytes += traced.text.len();
         self.results.evaluation.renderings.push(Rendering {
