@@ -99,7 +99,7 @@ IN_ONE_FORMAT = [
     Row('diagnose', Input('quiet log MB', inputs.quiet_logs, 'logs', (2, 20))),
     Row('check --fleet', Input('fleet', inputs.fleet_dump, 'dump.json', (400, 4000))),
     Row('check', Input('haproxy servers', inputs.haproxy, 'patroni.yml haproxy.cfg dump.json', (2000, 20_000))),
-    # Without a dump, the file with 20,000 servers is refused.
+    # A file of more than 256 KiB is checked only together with a dump.
     Row('check', Input('haproxy servers, no dump', inputs.haproxy, 'patroni.yml haproxy.cfg', (200, 2000))),
     Row('check', TICKETS),
     Row('diagnose', TICKETS),

@@ -513,3 +513,13 @@ fn an_output_replaces_a_file_and_never_follows_a_link() {
     let left = fs::read_dir(&folder).expect("it is there").count();
     assert_eq!(left, 3, "no other file is left");
 }
+
+#[test]
+fn a_saved_plan_beyond_the_limit_is_refused_for_its_size() {
+    let plan = format!("{{}}{}", " ".repeat(65 << 20));
+    let folder = folder("bounds", "saved-plan", &[("plan.json", &plan), ("patroni.yml", "name: pg1\nscope: demo\n")]);
+    let plan = folder.join("plan.json");
+    let (code, text) =
+        run(&["plan", "--check", plan.to_str().expect("the path is UTF-8")], &folder.join("patroni.yml"));
+    assert!(code == 2 && text.contains("64 MiB") && !text.contains("verdict"), "{code} {text}");
+}
