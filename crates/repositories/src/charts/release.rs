@@ -135,7 +135,7 @@ impl Installer<'_> {
         let is_of_cluster = |file: &&SourceId| {
             is_dedicated
                 || release.inputs.contains(file)
-                || names_a_service(self.texts.path(**file)[chart.folder.len()..].as_bytes())
+                || names_a_service(&self.texts.path(**file).as_bytes()[chart.folder.len()..])
         };
         let own = Vec::from_iter(chart.templates.iter().filter(is_of_cluster).copied());
         let wanted = ReadValues::of(own.iter().map(|file| self.texts.text(*file)));
