@@ -97,10 +97,13 @@ fn checked_nodes(report: &Report<'_>) -> Option<String> {
         scope => Some(format!("cluster {scope}")),
     });
     let mut names = distinct(nodes.chain(resources));
-    let mut lengths = names.iter().scan(0, |sum, name| Some(*sum + name.len()).inspect(|it| *sum = *it));
-    if let Some(shown) =
-        lengths.position(|length| MAX_BYTES_OF_NODES < length).map(|it| it.max(1)).filter(|it| *it < names.len())
-    {
+    let mut bytes = 0;
+    let fitting = names.iter().take_while(|name| {
+        bytes += name.len();
+        bytes <= MAX_BYTES_OF_NODES
+    });
+    let shown = fitting.count().max(1);
+    if shown < names.len() {
         let more = names.split_off(shown).len();
         names.push(format!("{more} more"));
     }
